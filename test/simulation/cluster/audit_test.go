@@ -133,6 +133,11 @@ func (w *world) auditBefore(t *topic, before time.Time) error {
 // readable without the queues of their parent.
 func (w *world) leaveWithQueues(removed func(*message) bool) {
 	w.model.each(func(m *message) {
+		for _, g := range m.topic.groups {
+			if removed(m) && g.receipts[m] == nil && w.model.departedLocked(g, m) {
+				g.handled[m] = time.Now()
+			}
+		}
 		if removed(m) && (m.topic.lite() || !slices.ContainsFunc(m.topic.groups, func(g *group) bool { return g.receipts[m] == nil && w.model.lacksLocked(g, m) })) {
 			m.removed = true
 		}

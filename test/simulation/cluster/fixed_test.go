@@ -47,6 +47,7 @@ var fixedRuns = []struct {
 	{1, "one-group,lanes,kill,cut,elect"},
 	{1, "three-groups,pause,kill,cut,elect"},
 	{1, "three-groups,broadcast,kill,cut,elect"},
+	{1, "two-replicas,broadcast,rebalance,resize,reset,drain,restore"},
 	{1, "single,drill,normal,transactions,http-consumers"},
 	{1046, "three-groups,definitions,ordered,pop,restart,settings,timed,users"},                                    // a new master restarts at once
 	{2054, "one-group,by-key,dedup,definitions,full-disk,kill,normal,pop,scheduled-backup,stale-file,timed,users"}, // a deletion meets a full disk

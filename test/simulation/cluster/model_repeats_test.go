@@ -70,11 +70,14 @@ func (o *model) repeatLocked(g *group, m *message, d delivery) *rule {
 	now, r, pops := time.Now(), g.receipts[m], !d.asked.IsZero()
 	copies, copied := o.copiesLocked(m)
 	expected := copies * (1 + g.resets.count(m.sent, now))
+	restarted := copies * o.earlyRestartsLocked(g, r)
 	switch {
 	case r.handled < copies, !pops && r.isUnreadCopy(d, copies):
 		return copied
 	case r.handled < expected:
 		return ruleReset
+	case r.handled < expected+restarted:
+		return ruleEarlyRestart
 	}
 	if pops { // no fault excuses a delivery after an ack, unless the ack is lost with the log
 		acks := 0
@@ -89,7 +92,7 @@ func (o *model) repeatLocked(g *group, m *message, d delivery) *rule {
 			}
 		}
 		from, to := r.first.Add(-aftermath), r.last.Add(invisibleTime)
-		if acks < expected && (r.abandoned || o.faults.overlap(from, to) || m.topic.changes.overlap(from, to) || g.resets.overlap(r.first, to)) {
+		if acks < expected+restarted && (r.abandoned || o.faults.overlap(from, to) || m.topic.changes.overlap(from, to) || g.resets.overlap(r.first, to)) {
 			return ruleNoAck
 		}
 		return o.lossLocked(r.first, to)

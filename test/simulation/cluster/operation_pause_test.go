@@ -11,7 +11,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 )
 
-// membersFaults are the features with which members are paused, or come and go. None of them loses stored data.
+// membersFaults are the features with which members are paused. None of them loses stored data.
 var membersFaults = []string{"kill", "restart", "cut", "one-way-cut", "elect", "settings", "normal"}
 
 // Rules: a paused member gets no message that is sent during its pause, and the other members consume all messages.

@@ -161,7 +161,8 @@ func drain(w *world, rng *rand.Rand) {
 	}))
 	w.model.each(func(m *message) {
 		for _, g := range m.topic.groups {
-			if m.queue.Broker == name && m.acked.Before(began) && g.receipts[m] == nil && w.model.lacksLocked(g, m) {
+			if m.queue.Broker == name && m.acked.Before(began) && g.receipts[m] == nil && w.model.lacksLocked(g, m) &&
+				!w.model.departedLocked(g, m) {
 				w.failf("%s is drained, but group %s lacks %s", name, g.name, m)
 			}
 		}

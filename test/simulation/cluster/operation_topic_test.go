@@ -131,7 +131,9 @@ func (w *world) reset(g *group) {
 	w.resetLaneOf(g)
 	w.resetOffsets(g)
 	w.model.locked(func() {
-		maps.DeleteFunc(g.handled, func(m *message, at time.Time) bool { return at.Before(began) && !m.removed })
+		for _, member := range g.namesakes() {
+			maps.DeleteFunc(member.handled, func(m *message, at time.Time) bool { return at.Before(began) && !m.removed })
+		}
 	})
 }
 
@@ -145,7 +147,9 @@ func (w *world) resetOffsets(g *group) {
 		if err != nil {
 			return err
 		}
-		defer w.model.begin(&g.resets)()
+		for _, member := range g.namesakes() {
+			defer w.model.begin(&member.resets)()
+		}
 		return errOf(groupadmin.SetOffsets(w.ctx, w.admin(), plan))
 	})
 }

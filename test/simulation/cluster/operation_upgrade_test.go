@@ -4,6 +4,7 @@
 package cluster
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"path/filepath"
 	"strconv"
@@ -11,6 +12,7 @@ import (
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/disk/statefile"
 )
 
 // The cluster begins with an unfinished upgrade, in which all other features must work, until the operator finishes the upgrade.
@@ -27,9 +29,18 @@ var _ = register(feature{
 		w.must(producer.Close())
 		s.stop()
 		w.must(s.Disk.Remove(filepath.Join(dataDir, "store", "config", "upgrade.json"))) // as in the directory of an earlier release
+		if format := w.formatBeforeUpgrade(); format > dataformat.LastAutomatic {
+			path := filepath.Join(dataDir, "store", "config", "upgrade.json")
+			w.must(statefile.Write(s.Disk, path, fmt.Appendf(nil, `{"finishedFormat":%d}`, format)))
+			w.must(s.Disk.Remove(filepath.Join(dataDir, "store", "inventory")))
+		}
 	},
 	start: func(w *world, _ *rand.Rand) {
-		w.establish(finishedFormat, strconv.Itoa(dataformat.LastAutomatic), w.readFinishedFormat)
+		finished := w.formatBeforeUpgrade()
+		if clustered(w.shape) {
+			finished = dataformat.LastAutomatic // The controllers are new, and have finished no upgrade.
+		}
+		w.establish(finishedFormat, strconv.Itoa(finished), w.readFinishedFormat)
 	},
 	operation: func(w *world, _ *rand.Rand) {
 		w.set(finishedFormat, strconv.Itoa(dataformat.Current), func() error {
@@ -41,6 +52,14 @@ var _ = register(feature{
 		}, w.readFinishedFormat)
 	},
 })
+
+// formatBeforeUpgrade returns the format of the oldest release that has the features of the run.
+func (w *world) formatBeforeUpgrade() int {
+	if w.has("broadcast") {
+		return dataformat.V6
+	}
+	return dataformat.LastAutomatic
+}
 
 const finishedFormat = "the format of the last finished upgrade"
 

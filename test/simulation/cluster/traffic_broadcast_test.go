@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,13 +20,20 @@ import (
 // Rules: in a group with deliver.to=all, each member gets every message that is sent after its first receive. A host
 // that returns continues where it was. Members that have departed cause no lag.
 var _ = register(feature{
-	name: "broadcast", share: 0.06, only: membersFaults, configure: serveGRPC, start: startBroadcast,
-	check: checkBroadcast,
+	name: "broadcast", share: 0.2, anywhere: true, configure: serveGRPC, start: startBroadcast, check: checkBroadcast,
 })
+
+var (
+	ruleDeparted     = newRule("departed member", "develop/broadcasting.md", "do not wait for a departed member")
+	ruleEarlyRestart = newRule("restart of a present member", "develop/broadcasting.md",
+		"it gets the missed messages late, and the newer ones twice")
+)
 
 const (
 	broadcastGroup = "caches"
 	returningHost  = "127.77.2.1"
+	// departureTime is how long a broker may need to notice that a client is gone.
+	departureTime = 2 * time.Minute
 )
 
 // returningMember is what the clients on returningHost have done. The model's lock guards it.
@@ -37,7 +45,11 @@ type returningMember struct {
 }
 
 func startBroadcast(w *world, _ *rand.Rand) {
-	t := w.createTopic(topic{name: "broadcast", queues: 2})
+	settings := topic{name: "broadcast", queues: 2}
+	if w.has("tiered") { // On a small disk, only tiered topics keep their messages.
+		settings.attributes = tieredAttributes
+	}
+	t := w.createTopic(settings)
 	toAll := func(c *protocol.SubscriptionGroupConfig) {
 		c.Attributes["+"+protocol.AttrDeliverTo] = protocol.DeliverToAll
 	}
@@ -67,17 +79,45 @@ func startBroadcast(w *world, _ *rand.Rand) {
 			})
 		}
 	})
+	visitors := 0                        // It goes on counting after a restart of the applications.
 	w.client(func(ctx context.Context) { // members that never return
-		for rng, i := w.random("visitors"), 1; sleep.For(ctx, upTo(rng, 10*time.Second)) && !w.finishing.Load(); i++ {
+		for rng := w.random("visitors"); sleep.For(ctx, upTo(rng, 10*time.Second)) && !w.finishing.Load(); {
+			visitors++
 			began := time.Now()
-			w.visit(ctx, t, fmt.Sprint("127.77.3.", i), func() bool { return time.Since(began) > 4*time.Second },
+			host := fmt.Sprintf("127.77.%d.%d", 3+visitors/256, visitors%256)
+			w.visit(ctx, t, host, func() bool { return time.Since(began) > 4*time.Second },
 				func(m *message, _ string) {
-					if !m.acked.IsZero() && m.acked.Before(began.Add(-time.Millisecond)) && m.requests == 1 {
+					old := !m.acked.IsZero() && m.acked.Before(began.Add(-time.Millisecond)) && m.requests == 1
+					if old && !t.groups[0].resets.overlap(began, time.Now()) {
 						w.failf("a member that began at %s got %s", clock(began), m)
 					}
 				})
 		}
 	})
+}
+
+// namesakes returns g, and the other steady members if g is one of the broadcasting group.
+func (g *group) namesakes() []*group {
+	return slices.DeleteFunc(slices.Clone(g.topic.groups), func(other *group) bool { return other.name != g.name })
+}
+
+// earlyRestartsLocked returns how often a steady member may get a message again because its client has restarted
+// shortly before it first got the message. The gRPC client keeps its id, so the broker sees no restart of it.
+func (o *model) earlyRestartsLocked(g *group, r *receipt) int {
+	if g.name != broadcastGroup || g != g.topic.groups[0] {
+		return 0
+	}
+	return o.restarts[1:].count(r.first.Add(-departureTime), r.last)
+}
+
+// departedLocked reports whether a steady member may have been departed since a message was sent. The gRPC client
+// leaves between its sessions, and the other one only in a fault.
+func (o *model) departedLocked(g *group, m *message) bool {
+	if g.name != broadcastGroup {
+		return false
+	}
+	leaves := g != g.topic.groups[0] || o.faults.overlap(m.sent.Add(-aftermath), time.Now())
+	return leaves && o.allowsLocked(ruleDeparted, m)
 }
 
 // visit runs a new client of the broadcasting group on a host, until leave reports true. handle is called with the lock
@@ -107,6 +147,9 @@ func checkBroadcast(w *world) {
 		var missing []string
 		w.model.each(func(m *message) {
 			if m.topic != t || !m.owed() || w.returning.handled[m] {
+				return
+			}
+			if w.model.expiredLocked(m) || (m.removed && w.model.allowsLocked(ruleDeparted, m)) {
 				return
 			}
 			if known := w.returning.known[m.queue.Broker]; !known.IsZero() && m.sent.After(known) {
