@@ -42,6 +42,9 @@ type feature struct {
 	disaster func(*world, *rand.Rand)
 	// check runs at the end, when producers have stopped and all messages are consumed.
 	check func(*world)
+
+	// avoids names a feature that a seed does not choose together with this one.
+	avoids string
 }
 
 var features = map[string]*feature{}
@@ -116,7 +119,9 @@ func newPlan(seed uint64, with, without []string, exact bool) (*plan, error) {
 	density := 0.3 + 0.7*p.random("density").Float64() // with few features, each gets more turns
 	for _, name := range names {
 		f := features[name]
-		conflicts := slices.ContainsFunc(p.features, func(g *feature) bool { return f.excludes(g) || g.excludes(f) })
+		conflicts := slices.ContainsFunc(p.features, func(g *feature) bool {
+			return f.excludes(g) || g.excludes(f) || f.avoids == g.name || g.avoids == f.name
+		})
 		if !exact && !conflicts && f.runsOn(p.shape) && !slices.Contains(without, name) && p.random(name).Float64() < density*f.share {
 			p.add(f)
 		}

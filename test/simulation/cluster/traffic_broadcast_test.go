@@ -21,6 +21,7 @@ import (
 // that returns continues where it was. Members that have departed cause no lag.
 var _ = register(feature{
 	name: "broadcast", share: 0.2, anywhere: true, configure: serveGRPC, start: startBroadcast, check: checkBroadcast,
+	avoids: "small-disk", // With further traffic, all disks fill up, and the controllers cannot save their state.
 })
 
 var (
