@@ -34,6 +34,8 @@ var errStopping = errors.New("the server stops")
 type cache[K comparable, V any] struct {
 	tasks *tasks
 	fetch func(context.Context, K) (V, error)
+	// replaced, if set, is called with mu held when a key gets its next value.
+	replaced func(old, next V)
 
 	mu      sync.RWMutex
 	entries map[K]cached[V]
@@ -125,6 +127,9 @@ func (c *cache[K, V]) run(ctx context.Context, key K, r *request[V]) {
 	if r.err != nil {
 		delete(c.entries, key)
 		return
+	}
+	if old := c.entries[key]; c.replaced != nil && !old.checked.IsZero() {
+		c.replaced(old.value, r.value)
 	}
 	c.entries[key] = cached[V]{value: r.value, checked: time.Now()}
 }

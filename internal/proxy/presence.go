@@ -58,6 +58,8 @@ const (
 	// announcePause is the minimum time that the proxy waits after it has reported its clients to the brokers. All
 	// changes during the pause are then sent together in the next report.
 	announcePause = 100 * time.Millisecond
+	// maxAnnouncePause limits that pause after a slow report, which may have waited for a failed master.
+	maxAnnouncePause = time.Second
 )
 
 func newPresence(c *cluster, all *sessions, log *slog.Logger) *presence {
@@ -79,6 +81,16 @@ func (p *presence) changed() {
 	}
 }
 
+// routeReplaced calls changed if a route has a new master.
+func (p *presence) routeReplaced(old, next *topicRoute) {
+	for _, g := range next.groups {
+		before := old.group(g.name)
+		if g.master != nil && (before == nil || before.master == nil || before.master.addr != g.master.addr) {
+			p.changed()
+		}
+	}
+}
+
 // run tells the brokers which clients are connected to this proxy. It does so after each change, and also once per
 // interval, until ctx ends.
 func (p *presence) run(ctx context.Context, interval time.Duration) {
@@ -91,7 +103,7 @@ func (p *presence) run(ctx context.Context, interval time.Duration) {
 		}
 		began := time.Now()
 		p.announceAll(ctx)
-		sleep.For(ctx, min(max(announcePause, 10*time.Since(began)), interval))
+		sleep.For(ctx, min(max(announcePause, 10*time.Since(began)), maxAnnouncePause, interval))
 	}
 }
 
@@ -158,7 +170,12 @@ func (p *presence) announceAll(ctx context.Context) {
 	wanted := p.currentAnnouncements(ctx)
 	list := slices.Collect(maps.Values(wanted))
 	parallel.For(maxParallel, len(list), func(i int) {
-		a := list[i]
+		a, ctx := list[i], ctx
+		if a.empty() { // the broker may be a failed master, which must not delay the next report to the others
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(ctx, lookupTimeout)
+			defer cancel()
+		}
 		if err := p.announce(ctx, p.reported[a.broker.addr], a); err != nil && ctx.Err() == nil && !a.empty() {
 			p.failing.Failed(p.log, slog.LevelWarn,
 				"cannot tell a broker about gRPC clients, retrying; it cannot check their transactions meanwhile",

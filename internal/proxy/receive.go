@@ -30,6 +30,7 @@ type receiving struct {
 	from        caller
 	pop         protocol.PopHeader
 	broker      string
+	onlyFrom    string   // limits takeAnywhere to one broker group, unless it is ""
 	tags        []string // nil: all
 	lite        bool     // from the lite topics to which the client has subscribed
 	maxAttempts int32
@@ -211,7 +212,19 @@ func (s *service) take(ctx context.Context, r *receiving, memory *metered.Fetch)
 	if r.broker == "" || r.renewing == nil && len(route.groups) > 1 {
 		return s.takeAnywhere(ctx, r, memory)
 	}
+	// If this machine loses power, a pop that waits at another server takes messages that nobody gets until their
+	// invisible time ends. A notification takes none.
+	if s.cluster.readsRemotely(route, r.broker) {
+		r.onlyFrom = r.broker
+		return s.takeAnywhere(ctx, r, memory)
+	}
 	return s.wait(ctx, r, memory)
+}
+
+// readsRemotely reports whether a broker group has readable queues, and a master in another process.
+func (c *cluster) readsRemotely(route *topicRoute, broker string) bool {
+	g := route.group(broker)
+	return g != nil && g.read > 0 && g.master != nil && (c.local == nil || c.local(broker) == nil)
 }
 
 // wait polls the broker of a receive.

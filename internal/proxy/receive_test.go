@@ -286,38 +286,47 @@ func (r *rig) waiting(ctx context.Context, c *client) pb.MessagingService_Receiv
 	req.LongPollingTimeout = durationpb.New(time.Hour)
 	stream, err := c.ReceiveMessage(ctx, req)
 	must(r.t, err)
-	eventually(r.t, "a waiting pop", func() bool {
-		resp := r.ask(r.brokers[0], protocol.PollingInfo, protocol.PollingInfoHeader{ConsumerGroup: "G", Topic: "T", QueueID: protocol.AnyQueue}, nil)
-		return resp.Fields.Text("pollingNum") == "1"
-	})
+	time.Sleep(time.Second) // virtual
+	h := protocol.PollingInfoHeader{ConsumerGroup: "G", Topic: "T", QueueID: protocol.AnyQueue}
+	want := "1"
+	if r.cluster != nil { // only a notification may wait in another process
+		want = "0"
+	}
+	if got := r.ask(r.brokers[0], protocol.PollingInfo, h, nil).Fields.Text("pollingNum"); got != want {
+		r.t.Fatalf("%s pops wait, want %s", got, want)
+	}
 	return stream
 }
 
 func TestReceiveThatWaits(t *testing.T) {
 	t.Parallel()
-	bothWays(t, options{}, func(t *testing.T, r *rig) {
-		r.topic("T", 1, "")
-		c := r.connect()
-		stream := r.waiting(c.ctx, c)
-		c.send(newMessage("T", "wakes"))
-		expect(t, pb.Code_OK, answered(stream.Recv()))
+	for brokers, name := range []string{"in-process", "remote"} {
+		virtual.Run(t, name, func(t *testing.T) { testReceiveThatWaits(t, start(t, options{brokers: brokers})) })
+	}
+}
 
-		ctx, cancel := context.WithCancel(c.ctx)
-		stream = r.waiting(ctx, c)
-		cancel()
-		if _, err := stream.Recv(); err == nil { // the client has queued the cancellation
-			t.Fatal("a cancelled receive has a response")
-		}
-		c.route("T") // the server has read the cancellation
-		c.send(newMessage("T", "not lost"))
-		if m := c.take(1, receiveOf("T", time.Hour))[0]; string(m.Body) != "not lost" || attemptOf(m) != 1 {
-			t.Errorf("after a cancelled receive: %v", m)
-		}
+func testReceiveThatWaits(t *testing.T, r *rig) {
+	r.topic("T", 1, "")
+	c := r.connect()
+	stream := r.waiting(c.ctx, c)
+	c.send(newMessage("T", "wakes"))
+	expect(t, pb.Code_OK, answered(stream.Recv()))
 
-		stream = r.waiting(c.ctx, c)
-		r.stop()
-		expect(t, pb.Code_MESSAGE_NOT_FOUND, answered(stream.Recv()))
-	})
+	ctx, cancel := context.WithCancel(c.ctx)
+	stream = r.waiting(ctx, c)
+	cancel()
+	if _, err := stream.Recv(); err == nil { // the client has queued the cancellation
+		t.Fatal("a cancelled receive has a response")
+	}
+	c.route("T") // the server has read the cancellation
+	c.send(newMessage("T", "not lost"))
+	if m := c.take(1, receiveOf("T", time.Hour))[0]; string(m.Body) != "not lost" || attemptOf(m) != 1 {
+		t.Errorf("after a cancelled receive: %v", m)
+	}
+
+	stream = r.waiting(c.ctx, c)
+	r.stop()
+	expect(t, pb.Code_MESSAGE_NOT_FOUND, answered(stream.Recv()))
 }
 
 func TestReceiveThatIsNeverReadReleasesItsMessages(t *testing.T) {

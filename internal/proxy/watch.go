@@ -33,6 +33,8 @@ const (
 // consumer group, topic and filter normally have the same key.
 type watchKey struct {
 	group, topic string
+	// broker is the only broker group that the calls read, or "" if they read all.
+	broker string
 	// liteClient is the client id if the ReceiveMessage calls read lite topics, otherwise "". Each client subscribes to
 	// its own set of lite topics, so such clients cannot share their long polls.
 	liteClient string
@@ -141,7 +143,7 @@ type watches struct {
 // group, topic and filter (see watchKey). It returns the *watch that holds these shared long polls, and creates one if
 // none exists yet.
 func (all *watches) join(r *receiving, notify notifier) (*watch, error) {
-	key := watchKey{group: r.pop.ConsumerGroup, topic: r.pop.Topic, ordered: r.pop.Order}
+	key := watchKey{group: r.pop.ConsumerGroup, topic: r.pop.Topic, broker: r.onlyFrom, ordered: r.pop.Order}
 	if r.lite {
 		key.liteClient = r.from.id
 	}
@@ -191,7 +193,7 @@ func (w *watch) updateSourcesLocked(route *topicRoute) {
 	w.route = route
 	w.sources = nil
 	for _, g := range route.groups {
-		if g.read == 0 || g.master == nil {
+		if g.read == 0 || g.master == nil || (w.broker != "" && g.name != w.broker) {
 			continue
 		}
 		sameMaster := func(s *source) bool { return s.master.name == g.name && s.master.addr == g.master.addr }
