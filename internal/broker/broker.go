@@ -115,6 +115,7 @@ type Broker struct {
 	// The following parts hold the state of connected clients.
 	members      *group.Members
 	relays       clients.Relays
+	connections  *clients.Connections
 	lite         *lite.Service
 	locks        *group.Locks
 	broadcast    *offset.Broadcast
@@ -129,6 +130,7 @@ type Broker struct {
 	// The following parts connect to name servers, controllers and other brokers.
 	client        *remoting.Client // sends every request that is not a registration, including heartbeats
 	registrations *remoting.Client // only registers this broker with the name servers
+	newClient     func(remoting.Handler) *remoting.Client
 	nameServers   *route.NameServers
 	registrar     *registration.Registrar
 
@@ -223,6 +225,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.openPop,
 		b.createLite,
 		b.connectReaders,
+		b.addClientState,
 		b.openPurges,
 		// startRole must come after all steps that add a table, such as the topics, to b.state. The log contains
 		// changes to these tables, and startRole applies those changes.
@@ -339,7 +342,8 @@ func (b *Broker) storeTotals() stats.Totals {
 
 // createServers creates the request handlers, the tables that map request codes to them, and a server for each port.
 func (b *Broker) createServers(_ context.Context, d *Deps) error {
-	b.longPolls = clients.NewLongPolls(b.background, b.members, b.pendingPulls, b.pop)
+	b.connections = b.newConnections()
+	b.longPolls = clients.NewLongPolls(b.background, b.connections, b.pendingPulls, b.pop)
 	b.pools = handler.NewPools(&b.cfg.Load().Pools)
 	if err := b.metrics.RegisterGauges(b.metricSources()); err != nil {
 		return fmt.Errorf("register metrics: %w", err)
@@ -396,7 +400,7 @@ func (b *Broker) connectionConfig(d *Deps) remoting.Config {
 	c.EventLoopsFrom = eventLoopsFrom
 	c.ConnClosed = func(conn *remoting.Conn, _ error) {
 		b.pendingPulls.DropConn(conn.ID())
-		b.longPolls.Disconnect(conn)
+		b.connections.Disconnect(conn)
 		b.relays.Disconnect(conn, b.members)
 	}
 	// Config.Validate has already checked the addresses, so there is no error.

@@ -44,6 +44,7 @@ func (s *Server) Drain() {
 	if !s.HasSlowClients() {
 		return
 	}
+	defer b.relayChecks()()
 	wait := b.cfg.Load().Stop.Wait + routeMargin
 	b.log.Info("forwarding requests to the new master until clients have refreshed their routes; "+
 		"shutdownWaitTimeSeconds limits the wait", "max_wait", wait)

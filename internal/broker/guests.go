@@ -44,7 +44,7 @@ func (g Guests) Disconnect(conn *remoting.Conn) {
 	if conn.Closed() {
 		g.b.pendingPulls.DropConn(conn.ID())
 	}
-	g.b.longPolls.Disconnect(conn)
+	g.b.connections.Disconnect(conn)
 }
 
 // Serving ends when the broker begins to stop, or to open again.

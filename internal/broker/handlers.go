@@ -51,7 +51,7 @@ func (b *Broker) resendHandler() *admin.ResendHandler {
 }
 
 func (b *Broker) newHandlers(d *Deps) *handlers {
-	send := &clients.SendHandler{Gate: b.gate, Sender: b.sender}
+	send := &clients.SendHandler{Gate: b.gate, Sender: b.sender, Connections: b.connections}
 	return &handlers{
 		send: send,
 		back: &clients.SendBackHandler{Sender: b.sender},
@@ -63,7 +63,7 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 			Sender:     b.sender,
 			Producers:  b.members,
 		},
-		pull:  &clients.PullHandler{Reader: b.newReader()},
+		pull:  &clients.PullHandler{Reader: b.newReader(), Connections: b.connections},
 		rates: b.rates,
 		query: &clients.QueryHandler{
 			Locate: b.transactions.Locate,
@@ -79,6 +79,7 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 		heartbeat: &clients.HeartbeatHandler{
 			Config:      b.cfg,
 			Relays:      &b.relays,
+			Connections: b.connections,
 			Role:        b.role,
 			Logger:      b.log,
 			Topics:      b.topics,
@@ -243,6 +244,7 @@ func (b *Broker) newLiteHandler() *clients.LiteHandler {
 		NameServers: b.nameServers,
 		Broker:      b.cfg.Load().Identity.Name,
 		LongPolls:   b.longPolls,
+		State:       b.state,
 	}
 }
 

@@ -109,6 +109,7 @@ func (b *Broker) createLite(context.Context, *Deps) error {
 	s := lite.New(lite.Deps{
 		Logger: b.log, Topics: b.topics, Groups: b.groups, Offsets: b.offsets, Store: b.store, Enabled: lmq.Enable && lmq.Dispatch,
 		Pop: b.popHere, Leads: b.role.Leads, Remove: b.state.RemoveTopics, Limit: b.shares.Part.Table,
+		Record:   b.state.OptionalRecorder(lite.Kind),
 		Progress: func(group, queue string) lite.Progress { return b.view.LiteProgress(group, queue) },
 	})
 	b.Pop().OnAvailable(s.Available)
@@ -203,20 +204,6 @@ func (b *Broker) isMemberID(group, client string) bool {
 	}
 	_, found := c.Find(client)
 	return found
-}
-
-// subscriptionOf returns the subscription to a topic that a consumer group has sent in its heartbeats. If the group's
-// members have different subscriptions, it returns that of the member on the connection conn. The result is nil if
-// there is no such subscription, or if the group must not read the topic.
-func (b *Broker) subscriptionOf(conn uint64, group, topic string) *protocol.SubscriptionData {
-	consumers := b.members.Consumers(group)
-	if consumers == nil || !b.groups.Readable([]byte(group), []byte(topic)) {
-		return nil
-	}
-	if own, differ := consumers.OwnSubscription(conn, topic); differ {
-		return own
-	}
-	return consumers.Subscriptions[topic]
 }
 
 // openSubgroups opens the table of the parts of consumer groups that have their own progress.

@@ -90,6 +90,7 @@ func (b *Broker) createTransactions(fsys vfs.FS, path string) {
 			}
 		},
 		Producers: b.members.ProducerConns, MayCheck: b.mayCheck,
+		Confirmed:  b.members.Confirmed,
 		Namespaces: func() bool { return b.isolation.InCluster() },
 		CreateTopic: func() error {
 			c := protocol.NewTopicConfig(protocol.TopicTransCheckMax)

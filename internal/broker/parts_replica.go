@@ -38,11 +38,12 @@ func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 	// still answers those that are on their way (see remoting.Server.Shutdown). It recognizes them by LanguageGo
 	// together with the default rc.Version.
 	rc.Language = remoting.LanguageGo
-	b.client = remoting.NewClient(nil, d.Key.Dial, rc)
+	b.newClient = func(h remoting.Handler) *remoting.Client { return remoting.NewClient(h, d.Key.Dial, rc) }
+	b.client = b.newClient(nil)
 	// With many topics, a registration can take a second. A heartbeat to a controller could time out if it had to wait
 	// for that. So registrations get their own client. They then never share a connection with heartbeats, even if one
 	// server is both a controller and a name server.
-	b.registrations = remoting.NewClient(nil, d.Key.Dial, rc)
+	b.registrations = b.newClient(nil)
 	addrs := route.Addresses{Fixed: b.cfg.Load().Names.Addrs}
 	b.nameServers = route.NewNameServers(addrs, route.AsServer(b.client), clients.RouteTimeout)
 	id := &b.cfg.Load().Identity
@@ -85,22 +86,21 @@ func (b *Broker) createRole(d *Deps, forStore *store.Deps) (err error) {
 				return nil
 			})
 		},
-		Key:          d.Key,
-		Slaves:       d.Slaves,
-		Client:       b.client,
-		Registrar:    b.registrar,
-		State:        b.state,
-		Inventory:    b.inventory,
-		Background:   b.background,
-		Isolated:     b.pendingPulls.WakeAll,
-		Subscription: b.subscriptionOf,
-		MemberID:     b.memberOn,
-		Reopened:     d.reopened,
-		Inherit:      b.inherited.Fetch,
-		ClockOffset:  d.ClockOffset,
-		Tier:         b.tier.Use,
-		ProbeTier:    b.tier.ProbeArchive,
-		Mirror:       b.mirror,
+		Key:         d.Key,
+		Slaves:      d.Slaves,
+		Client:      b.client,
+		Registrar:   b.registrar,
+		State:       b.state,
+		Inventory:   b.inventory,
+		Background:  b.background,
+		Isolated:    b.pendingPulls.WakeAll,
+		MemberID:    b.memberOn,
+		Reopened:    d.reopened,
+		Inherit:     b.inherited.Fetch,
+		ClockOffset: d.ClockOffset,
+		Tier:        b.tier.Use,
+		ProbeTier:   b.tier.ProbeArchive,
+		Mirror:      b.mirror,
 	}, forStore)
 	return err
 }

@@ -32,6 +32,8 @@ func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 	pops.Clocks = &clientclock.Table{Logger: b.log, Now: d.Clock.Now}
 	sendV1 := router.Rights{Find: rights.NeedSend(b.topics, "topic", "properties", "batch")}
 	sendV2 := router.Rights{Find: rights.NeedSend(b.topics, "b", "i", "m")}
+	sendV1.Joins = b.connections.SendJoins("producerGroup")
+	sendV2.Joins = b.connections.SendJoins("a")
 
 	both := []router.Route{
 		{

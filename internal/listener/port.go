@@ -55,6 +55,10 @@ func (p *port) ServeCommand(x *remoting.Exchange) {
 	s := &session{port: p, conn: x.Conn, links: map[string]*link{}}
 	local, _ := netip.ParseAddrPort(x.Conn.LocalAddr()) // invalid for a network without IP addresses
 	s.localIP = local.Addr()
+	// With further ports, the pulls and the commits of a client use different connections.
+	if len(p.listener.sockets) == 1 && isJava4(&x.Request) {
+		s.lostPulls = newLostPulls(x.Conn)
+	}
 	p.sessions.Store(x.Conn, s)
 	p.listener.sessions.Add(1)
 	if x.Request.Code == protocol.OpenTunnel {

@@ -12,8 +12,12 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// presence holds the requests that make a broker know a client: its last heartbeat, and the UNREGISTER_CLIENT requests since then. The client
-// does not notice a failover, so the listener repeats them at the new master. They are signed, and so cannot be combined into one.
+// presence holds a client's last heartbeat, and its UNREGISTER_CLIENT requests since then. The listener repeats them on
+// each new connection to a broker. They are signed, and so cannot be combined into one.
+//
+// A new master inherits the members, but not their logins. Only a signed request lets it send transaction checks to a
+// producer that is idle. The repetition also serves brokers that inherit nothing: a restarted broker without replicas, a
+// new broker group, and releases before 1.2.
 type presence struct {
 	mu       sync.Mutex
 	requests []*remoting.Command

@@ -34,6 +34,12 @@ var barrier = &remoting.Command{Code: protocol.OpenTunnel}
 // endLongPolls makes a former master answer the long polls of a connection, so that the client repeats them at once.
 var endLongPolls = &remoting.Command{Code: protocol.EndLongPolls}
 
+// clientLeft announces to a broker that the client has ended its connection, and that the listener has not failed.
+var clientLeft = &remoting.Command{
+	Code:   protocol.EndLongPolls,
+	Header: header.Of(protocol.EndLongPollsHeader{ClientLeft: true}),
+}
+
 // dial opens the connection, and declares whose requests it carries.
 func (p *peer) dial() error {
 	s, client := p.session.server, p.session.conn
@@ -52,7 +58,7 @@ func (p *peer) dial() error {
 	// that runs the listener.
 	o := client.Origin()
 	declare := &remoting.Command{Code: protocol.DeclareOrigin, Header: header.Of(&protocol.OriginHeader{
-		Addr: o.Addr.String(), Local: o.Local, HasKey: o.HasKey, CertUser: o.CertUser,
+		Addr: o.Addr.String(), Local: o.Local, HasKey: o.HasKey, CertUser: o.CertUser, Relay: s.id,
 	})}
 	resp, err := p.relay.Call(ctx, s.d.Sign(declare))
 	if err = errorOf(resp, err); err == nil {
@@ -123,6 +129,10 @@ func (p *peer) fail(reply remoting.ReplyTo, err error) {
 // ServeCommand passes a request of the broker to the client (remoting.Handler). If the client does not respond, neither does the listener.
 func (p *peer) ServeCommand(x *remoting.Exchange) {
 	client, reply := p.session.conn, x.ReplyTo()
+	if x.Request.Code == protocol.GetServerIdentity { // the broker tests whether this server still runs
+		reply.Send(&remoting.Command{})
+		return
+	}
 	if x.Request.IsOneway() {
 		_ = client.Oneway(&x.Request) // it fails only if the client is gone or reads nothing
 		return
@@ -139,6 +149,7 @@ func (p *peer) ServeCommand(x *remoting.Exchange) {
 // closeRelay closes the connection soon. The last requests of a client are often oneway commits, which have to arrive first.
 func (p *peer) closeRelay() {
 	if p.session.conn.Closed() {
+		_ = p.relay.Oneway(clientLeft) // if it fails, the broker keeps the member a little longer
 		p.relay.Go(barrier, dialTimeout, func(*remoting.Command, error) { _ = p.relay.Close() })
 	} else if !p.relay.Closed() {
 		closing := time.AfterFunc(closeGrace, func() { _ = p.relay.Close() })

@@ -41,7 +41,8 @@ const forever = 24 * time.Hour
 
 func (b *scriptedBroker) ServeCommand(x *remoting.Exchange) {
 	reply := x.ReplyTo()
-	if x.Request.Code == protocol.DeclareOrigin || x.Request.Code == protocol.OpenTunnel {
+	isClientLeft := x.Request.Fields.Text("clientLeft") != ""
+	if x.Request.Code == protocol.DeclareOrigin || x.Request.Code == protocol.OpenTunnel || isClientLeft {
 		reply.Send(&remoting.Command{})
 		return
 	}

@@ -5,6 +5,7 @@ package listener
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"log/slog"
 	"net"
@@ -68,6 +69,7 @@ type Deps struct {
 // Server serves the listeners of a process.
 type Server struct {
 	d          Deps
+	id         string // see protocol.OriginHeader.Relay
 	listeners  []*Listener
 	ports      []*port
 	nameServer NameServer     // nil: the process has none
@@ -89,7 +91,7 @@ type Server struct {
 
 // New creates a Server. Without listeners, only Routes may be called.
 func New(listeners []*Listener, d Deps) *Server {
-	s := &Server{d: d, listeners: listeners}
+	s := &Server{d: d, id: rand.Text(), listeners: listeners}
 	s.directory.update(View{})
 	s.setPool = router.NewPool(router.PoolConfig{Name: "listener", Workers: 1, Capacity: 100})
 	s.outdatedFile = s.loadAddresses()

@@ -19,10 +19,11 @@ import (
 // session is the connection of a client.
 type session struct {
 	*port
-	conn     *remoting.Conn
-	localIP  netip.Addr           // the address at which the connection has arrived
-	tunnel   atomic.Pointer[peer] // nil: the session is no tunnel
-	presence presence
+	conn      *remoting.Conn
+	localIP   netip.Addr           // the address at which the connection has arrived
+	tunnel    atomic.Pointer[peer] // nil: the session is no tunnel
+	presence  presence
+	lostPulls *lostPulls // nil unless the client may wait for the pulls of a former connection
 
 	mu    sync.Mutex
 	links map[string]*link // by group
@@ -37,7 +38,9 @@ func (s *session) serve(x *remoting.Exchange) {
 		s.askNameServer(x)
 	case code == protocol.GetListeners, code == protocol.SetListener: // the process has no name server
 		s.server.own.ServeCommand(x)
+	case s.lostPulls != nil && s.lostPulls.intercept(x):
 	default:
+		x = guardOffsetQuery(x)
 		if err := s.askBrokers(x); err != nil {
 			x.ReplyTo().Queue(router.RefusalOf(err))
 		}

@@ -333,6 +333,14 @@ var cases = []tableCase{{
 	},
 	kept: shows("1 with 2 messages", liteTopics), gone: shows("0 with 0 messages", liteTopics),
 }, {
+	table: "lite subscriptions", attributes: "+message.type=LITE", alone: true,
+	change: subscribeToLiteTopic, kept: shows("a", poppedLite),
+	except: map[trait]string{crashes: repeated, promotes: otherClients, restores: otherClients, deletes: clientStays},
+}, {
+	table: "members of groups", alone: true,
+	change: joinGroup, kept: shows("true", hasMember),
+	except: map[trait]string{crashes: repeated, single: repeated, restores: otherClients, deletes: clientStays},
+}, {
 	table: "deduplication windows", unlisted: "they are read from the log, and need no callback", attributes: "+dedup.window=1h",
 	change: shows("false", sendsDuplicate), kept: shows("true", sendsDuplicate), gone: shows("false", sendsDuplicate),
 }}

@@ -34,6 +34,7 @@ const (
 	single                // the changes are made at one server without controllers, and not in a group of three
 	promotes              // a mirror takes over
 	restores              // a backup is restored
+	crashes               // all brokers lose their memory without a planned stop
 )
 
 // event is something that happens to a cluster. run calls change once, and leaves the cluster with a master.
@@ -45,8 +46,8 @@ type event struct {
 
 var events = []event{
 	{"restart", []trait{keeps, single}, restart},
-	{"power loss", []trait{keeps, single}, losePower},
-	{"power loss of all replicas", []trait{keeps}, losePower},
+	{"power loss", []trait{keeps, single, crashes}, losePower},
+	{"power loss of all replicas", []trait{keeps, crashes}, losePower},
 	{"failover", []trait{keeps}, failOver},
 	{"new replica", []trait{keeps}, electNewReplica},
 	{"promotion of a mirror", []trait{keeps, single, promotes}, func(c *cluster, change func()) {

@@ -36,6 +36,20 @@ func (p *pushEditor) noteGroup(name string) {
 	p.fullGroups[name] = true
 }
 
+// EditPushes prepares the connection of x for the pushes of a group, until the connection's first heartbeat. x is a
+// request that has named the group, and group is the full name.
+func EditPushes(x *remoting.Exchange, group string) {
+	t, translated := x.Editor.(*translation)
+	if !translated {
+		return
+	}
+	pushes := &pushEditor{namespace: t.namespace}
+	if t.keepFull {
+		pushes.noteGroup(group)
+	}
+	x.Conn.SetRequestEditor(pushes.edit)
+}
+
 // edit returns the request to send in place of req.
 func (p *pushEditor) edit(req *remoting.Command) *remoting.Command {
 	own := *req

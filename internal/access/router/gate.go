@@ -194,6 +194,9 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	} else if !g.requireInNamespace(k, x, r.Access) {
 		r.Rights.require(k, r.Access, req)
 	}
+	if r.Rights.Joins != nil && !fromReplica && r.Rights.Joins(x) {
+		k.Lasts(x.Conn)
+	}
 	return k.End()
 }
 

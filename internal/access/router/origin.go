@@ -33,6 +33,9 @@ func (g *Gate) certUser(conn *remoting.Conn) (user string, ok bool) {
 	return "", false
 }
 
+// maxRelayID is the maximum length of protocol.OriginHeader.Relay, in bytes.
+const maxRelayID = 64
+
 // OriginRoute returns the route of DECLARE_ORIGIN. After that request, a connection of a server has only the rights of the client that it
 // names. A caller can name no client with more rights than it has itself.
 func (g Gate) OriginRoute() Route {
@@ -45,10 +48,14 @@ func (g Gate) OriginRoute() Route {
 		if err != nil {
 			return nil, protocol.Errorf(protocol.InvalidParameter, "addr is %.64q: want IP:PORT", h.Addr)
 		}
+		if len(h.Relay) > maxRelayID {
+			return nil, protocol.Errorf(protocol.InvalidParameter, "relay must have at most %d bytes", maxRelayID)
+		}
 		relay := g.Caller(x)
 		o := remoting.Origin{
 			Addr: netip.AddrPortFrom(addr.Addr().WithZone(""), addr.Port()), Local: h.Local && x.Conn.IsLocal(), HasKey: h.HasKey && relay.HasKey,
 			Unproven: !g.Guard.Unrestricted(auth.Caller(relay)),
+			Relay:    h.Relay,
 		}
 		if !o.Unproven {
 			o.CertUser = h.CertUser

@@ -28,6 +28,9 @@ type Rights struct {
 	// Lasts is set if the request stays in effect after the permission check. If the user later loses a permission that
 	// the request needs, access control closes the connection (see auth.Check.Lasts).
 	Lasts Lifetime
+	// Joins, if set, reports whether a Brief request will make its connection a member of a producer group. The login
+	// then lasts, as that of a heartbeat does.
+	Joins func(*remoting.Exchange) bool
 	// Note is text that is appended to the description of the required rights in the generated documentation.
 	Note string
 }

@@ -152,7 +152,7 @@ func TestMasterResignsDuringRequest(t *testing.T) {
 	old, next := g.replicas[0], g.replicas[1]
 	g.accepts(old, "before")
 	b := old.server.Broker()
-	send := &clients.SendHandler{Sender: b.Probe().Sender}
+	send := &clients.SendHandler{Sender: b.Probe().Sender, Connections: &clients.Connections{Members: b.Probe().Members}}
 	server := remoting.NewServer(router.New(router.Config{Forwarder: b.Probe().Role.Forwarder(b.Gate())}, []router.Route{{
 		Code: protocol.SendMessageV2, Access: router.Pub.On(router.Topic).AtMaster(),
 		Handle: func(x *remoting.Exchange) (*remoting.Command, error) {

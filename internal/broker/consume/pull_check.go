@@ -209,6 +209,10 @@ func (h *Reader) subscription(p *attempt, consumers *group.Consumers) *pullRefus
 	// pulls are then filtered by its own subscription. With another member's subscription, a consumer could skip
 	// messages that it wants.
 	own, differ := consumers.OwnSubscription(p.req.Peer.ID(), topic)
+	anyAway := false
+	if differ && own == nil {
+		own, anyAway = consumers.AwaySubscription(topic, p.req.SubVersion)
+	}
 	switch {
 	case !p.group.ConsumeBroadcastEnable && consumers.Model == protocol.Broadcasting:
 		return forbidPull(protocol.ForbiddenBroadcast, "the consumer group[%s] can not consume by broadcast way", group)
@@ -229,7 +233,7 @@ func (h *Reader) subscription(p *attempt, consumers *group.Consumers) *pullRefus
 		//  3. The next heartbeat comes 30 s later. Until then, every pull is refused.
 		p.filter = Filter{Filter: filter.All()}
 		return nil
-	case sub.SubVersion < p.req.SubVersion:
+	case sub.SubVersion < p.req.SubVersion, anyAway && own == nil:
 		return refusePull(protocol.SubscriptionNotLatest, "the consumer's subscription not latest")
 	}
 	var err *protocol.Error

@@ -52,6 +52,8 @@ type Conn struct {
 
 	requestEditor atomic.Pointer[func(*Command) *Command] // see SetRequestEditor
 
+	closedHere atomic.Bool // see ClosedHere
+
 	closed atomic.Bool
 	reason error         // why the connection was closed; set before quit is closed
 	quit   chan struct{} // closed by Conn.shut when the connection begins to close
@@ -252,9 +254,13 @@ func (c *Conn) FlushSoon() {
 // Close closes the connection immediately. Commands that were not written yet are lost, and pending calls fail. Close
 // does not wait for the connection's goroutines; use Done for that.
 func (c *Conn) Close() error {
+	c.closedHere.Store(true)
 	c.shut(nil)
 	return nil
 }
+
+// ClosedHere reports whether this process has called Close.
+func (c *Conn) ClosedHere() bool { return c.closedHere.Load() }
 
 // Done returns a channel that is closed when the connection and its goroutines have ended.
 func (c *Conn) Done() <-chan struct{} { return c.done }

@@ -15,6 +15,7 @@ type Origin struct {
 	HasKey   bool   // the client has presented the cluster key
 	CertUser string // the user that the client's certificate stands for, or ""
 	Unproven bool   // the relaying server is not authenticated, so Addr must not give rights
+	Relay    string // identifies the relaying process; "" if it has sent no id, or if nobody relays
 }
 
 // SetOrigin makes c stand for the client o: RemoteAddr and IsLocal describe the client from now on.

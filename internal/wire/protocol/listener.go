@@ -32,6 +32,9 @@ type OriginHeader struct {
 	Local    bool   `header:"local"`
 	HasKey   bool   `header:"hasKey"`
 	CertUser string `header:"certUser,omitempty"`
+	// Relay is a random id of the relaying process. A process that sends it answers GET_SERVER_IDENTITY on the
+	// connection, and sends EndLongPollsHeader.ClientLeft. Releases before 1.2 do neither.
+	Relay string `header:"relay,omitempty"`
 }
 
 // EnforcesField is in the response to DECLARE_ORIGIN if the server enforces access control.

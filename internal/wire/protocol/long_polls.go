@@ -13,4 +13,7 @@ type EndLongPollsHeader struct {
 	// ClientMoves is true if the client of the connection will connect through another server. The broker then keeps
 	// the client in its consumer groups for one heartbeat interval after the connection has closed.
 	ClientMoves bool `header:"clientMoves"`
+	// ClientLeft is true if the client's connection to the listener has ended. If the listener's connection ends without
+	// this notice, the listener has failed, and the broker expects the client to move.
+	ClientLeft bool `header:"clientLeft,omitempty"`
 }

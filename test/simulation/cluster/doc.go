@@ -38,6 +38,7 @@
 //     within 15 s. The check is in service_test.go.
 //   - With three replicas, a flipped bit in any file of one server changes nothing for clients. The check is in
 //     fault_flip_test.go.
+//   - A new master knows the clients of the old one. The check is in known_clients_test.go.
 //   - In a rolling restart, no send fails and no delivery takes more than 5 s. The check is in rolling_restart_test.go.
 //
 // The user manual in docs/ allows exceptions to these guarantees. For each exception, model_rules_test.go has a rule

@@ -56,6 +56,7 @@ func (s *Service) subscribeLocked(c *client, name string) {
 	}
 	s.subscribers[name], c.names[name] = append(s.subscribers[name], c), struct{}{}
 	s.subscriptions++
+	s.noteLocked(c, name, false)
 	if name != c.parent {
 		return
 	}
@@ -78,6 +79,7 @@ func (s *Service) unsubscribeLocked(c *client, name string) {
 		delete(s.subscribers, name)
 	}
 	s.subscriptions--
+	s.noteLocked(c, name, true)
 	if name != c.parent {
 		return
 	}

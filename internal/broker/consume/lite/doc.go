@@ -13,12 +13,12 @@
 // package chooses a ready lite topic. Package pop then reads the messages, and tracks them until they are acknowledged.
 // The pop is always an ordered pop, because the messages of a lite topic must be consumed in order.
 //
-// This package stores nothing on disk. Clients repeat their subscriptions every 30 seconds, so the broker learns them
-// again soon after a restart.
+// Slaves get the subscriptions through the log (copies.go), and a master that stays one keeps them across a planned
+// restart (file.go). After a crash of all brokers, the clients repeat their subscriptions within 30 seconds.
 //
 // A broker can have a million lite topics, so a loop over all of them is slow. Only the requests that list or reset all
 // lite topics run such a loop. The code in catalog.go tracks which lite topics have changed, so that lag and expiry can
 // be updated without visiting them all.
 //
-// Lock order: catalog.reading, then the locks of other packages, then either catalog.mu or Service.mu.
+// Lock order: catalog.reading or Service.recording, then the locks of other packages, then either catalog.mu or Service.mu.
 package lite

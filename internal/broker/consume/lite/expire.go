@@ -24,6 +24,7 @@ func (s *Service) Run(ctx context.Context) error {
 			return nil
 		}
 		s.expireClients(time.Now())
+		s.recordChanges()
 		if time.Since(began) > minExpiration && s.d.Enabled && s.d.Leads() {
 			s.ExpireTopics(ctx, s.d.Store.Now())
 		}

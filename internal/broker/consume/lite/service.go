@@ -42,6 +42,8 @@ type Deps struct {
 	Progress func(group, queue string) Progress
 	// Leads reports whether the broker is the master.
 	Leads func() bool
+	// Record writes a state record of the kind Kind. It does not block.
+	Record func(change []byte)
 	// Remove deletes light message queues, together with the progress of the groups that read them. It blocks.
 	Remove func(queues ...string) error
 	// Limit takes the full size limit of a table, and returns the limit that the broker's memory allows, which may
@@ -64,6 +66,8 @@ const (
 type Service struct {
 	d       Deps
 	catalog *catalog
+	// recording is held while changes are taken and recorded, so that the records keep their order.
+	recording vsync.Mutex
 
 	// mu guards the fields below, and the fields of all clients. The Service calls no other package while it holds
 	// mu.
@@ -76,6 +80,7 @@ type Service struct {
 	wildcards map[string]map[string]*inbox
 	// subscriptions is the total number of entries in the lists of subscribers.
 	subscriptions int
+	copies        copies
 }
 
 // New returns a Service without clients.

@@ -15,6 +15,7 @@ import (
 // Subscribe changes the lite topics of a client. unsubscribed tells this client later that another one has taken over a lite
 // topic, and must not block. Subscribe may read the disk.
 func (s *Service) Subscribe(sub *protocol.LiteSubscription, unsubscribed func(liteTopic string)) error {
+	defer s.recordChanges()
 	who := protocol.LiteSubscriber{ClientID: sub.ClientID, Group: sub.Group}
 	queues := map[string]struct{}{}
 	for _, name := range sub.LiteTopics {

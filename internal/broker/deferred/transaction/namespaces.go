@@ -129,7 +129,9 @@ func (m *Manager) inNamespaceOf(a *about, members []group.Peer) []group.Peer {
 	strict := m.needsEvidence(a)
 	members = slices.DeleteFunc(slices.Clone(members), func(p group.Peer) bool {
 		known := m.senders.of(p, a.group)
-		return (strict || len(known) > 0) && !slices.Contains(known, name)
+		// A producer that has returned without a heartbeat may have used another namespace on its former connection.
+		returned := m.cfg.Confirmed != nil && !m.cfg.Confirmed(p) && a.group != a.topic
+		return (strict || returned || len(known) > 0) && !slices.Contains(known, name)
 	})
 	if len(members) == 0 {
 		m.senders.waiting.Failed(m.cfg.Logger, slog.LevelWarn,

@@ -40,6 +40,7 @@ type HeartbeatHandler struct {
 	Filters     *group.Filters
 	Expressions *filter.Cache
 	Relays      *Relays
+	Connections *Connections
 	Role        *role.Role
 	full        faultlog.Fault // see group.Members.Full
 }
@@ -73,6 +74,7 @@ func (h *HeartbeatHandler) serve(x *remoting.Exchange, inline bool) (*remoting.C
 		return nil, router.ErrWouldBlock
 	}
 	client := clientOf(x, hb.ClientID)
+	h.Connections.watch(x.Conn, hb.ClientID)
 	known := hb.HeartbeatFingerprint != 0 // version 1 always contains the subscriptions
 	for i, g := range settings {
 		if g != nil && !h.join(cfg, client, &hb, &hb.ConsumerDataSet[i], g, x.Arrived) {
@@ -175,13 +177,7 @@ func (h *HeartbeatHandler) Leave(x *remoting.Exchange) (*remoting.Command, error
 	if err := header.Decode(x.Request.Fields, &req); err != nil {
 		return nil, err
 	}
-	if req.ProducerGroup != "" {
-		h.Members.LeaveProducer(ConnPeer{x.Conn}, req.ProducerGroup)
-	}
-	if req.ConsumerGroup != "" {
-		h.Members.Leave(ConnPeer{x.Conn}, req.ConsumerGroup)
-		h.Members.LeaveClosed(req.ClientID, req.ConsumerGroup)
-	}
+	h.Members.Unregister(ConnPeer{x.Conn}, x.User, &req)
 	return handler.OKEmpty, nil
 }
 

@@ -86,7 +86,14 @@ func clientOf(x *remoting.Exchange, id string) group.Client {
 	if language == remoting.LanguageUnknown {
 		language = remoting.LanguageOther
 	}
-	return group.Client{Conn: ConnPeer{x.Conn}, ID: id, Language: language.String(), Version: max(x.Request.Version, 0)}
+	return group.Client{
+		Conn:     ConnPeer{x.Conn},
+		ID:       id,
+		Language: language.String(),
+		Version:  max(x.Request.Version, 0),
+		User:     x.User,
+		Prompt:   x.Conn.PeerIsGoddard(),
+	}
 }
 
 // membershipOf converts c, the entry for one consumer group in the heartbeat hb, to a group.Membership. It replaces

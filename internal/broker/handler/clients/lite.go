@@ -10,6 +10,7 @@ package clients
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/consume/lite"
 	"github.com/goddard-mq/goddard/internal/broker/handler"
+	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -33,6 +35,7 @@ type LiteHandler struct {
 	NameServers *route.NameServers
 	Broker      string
 	LongPolls   *LongPolls
+	State       *state.State
 }
 
 // Pop serves protocol.PopLiteMessage.
@@ -111,6 +114,12 @@ func (h *LiteHandler) Subscribe(x *remoting.Exchange) (*remoting.Command, error)
 		if err != nil {
 			return nil, err
 		}
+	}
+	// The next master must not give an exclusive lite topic back to its former subscriber. A repetition takes none over.
+	changes := func(s protocol.LiteSubscription) bool { return s.Action != protocol.LiteReplace }
+	if h.Service.Copied() && slices.ContainsFunc(body.Subscriptions, changes) {
+		h.State.Barrier(handler.AnswerUnless(x, handler.OK))
+		return nil, nil
 	}
 	return handler.OK, nil
 }

@@ -13,51 +13,40 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/longpoll"
 	"github.com/goddard-mq/goddard/internal/broker/consume/pop"
 	"github.com/goddard-mq/goddard/internal/broker/handler"
-	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-const (
-	// moveTime is how long a client that moves to another server stays in its consumer groups. RocketMQ's 4.x clients
-	// send no heartbeat on a new connection, but only one every 30 s. Without a membership, their pulls would be
-	// refused until then, and the other members would take over their queues.
-	moveTime = 35 * time.Second
-
-	// sweepDelay is how long requests to end long polls are collected. Ending pops examines all waiting pops, so doing
-	// that separately for each of a listener's thousands of connections would take quadratic time.
-	sweepDelay = 5 * time.Millisecond
-)
+// sweepDelay is how long requests to end long polls are collected. Ending pops examines all waiting pops, so doing
+// that separately for each of a listener's thousands of connections would take quadratic time.
+const sweepDelay = 5 * time.Millisecond
 
 // LongPolls ends the waiting requests of single connections, or of all connections.
 type LongPolls struct {
 	background   *background.Group
-	members      *group.Members
+	connections  *Connections
 	pendingPulls *longpoll.PendingPulls
 	pop          *pop.Service
 
 	mu vsync.Mutex
 	// asked holds the connections whose long polls the next sweep ends.
 	asked map[*remoting.Conn]bool
-	// moving holds the open connections whose client is about to move to another server.
-	moving map[*remoting.Conn]bool
 	// lite maps the cancel function of each waiting request for lite topics to the request's connection.
 	lite map[*context.CancelFunc]*remoting.Conn
 }
 
 // NewLongPolls returns a LongPolls that ends the requests which wait in pulls and pops.
 func NewLongPolls(
-	tasks *background.Group, members *group.Members, pulls *longpoll.PendingPulls, pops *pop.Service,
+	tasks *background.Group, connections *Connections, pulls *longpoll.PendingPulls, pops *pop.Service,
 ) *LongPolls {
 	return &LongPolls{
 		background:   tasks,
-		members:      members,
+		connections:  connections,
 		pendingPulls: pulls,
 		pop:          pops,
 		asked:        map[*remoting.Conn]bool{},
-		moving:       map[*remoting.Conn]bool{},
 		lite:         map[*context.CancelFunc]*remoting.Conn{},
 	}
 }
@@ -69,11 +58,12 @@ func (l *LongPolls) ServeEnd(x *remoting.Exchange) (*remoting.Command, error) {
 	if err := header.Decode(x.Request.Fields, &req); err != nil {
 		return nil, err
 	}
+	l.connections.noteEnding(x.Conn, req)
+	if req.ClientLeft { // the connection is about to close, which drops its long polls
+		return handler.OK, nil
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if req.ClientMoves && !x.Conn.Closed() {
-		l.moving[x.Conn] = true
-	}
 	if len(l.asked) == 0 {
 		time.AfterFunc(sweepDelay, l.sweep)
 	}
@@ -127,19 +117,5 @@ func (l *LongPolls) endLite(selected func(*remoting.Conn) bool) {
 		if selected(conn) {
 			(*cancel)()
 		}
-	}
-}
-
-// Disconnect removes the client of a connection from its groups. If the client moves to another server, it stays in its
-// consumer groups for moveTime.
-func (l *LongPolls) Disconnect(conn *remoting.Conn) {
-	l.mu.Lock()
-	moves := l.moving[conn]
-	delete(l.moving, conn)
-	l.mu.Unlock()
-	if moves {
-		l.members.DisconnectAfter(ConnPeer{conn}, moveTime)
-	} else {
-		l.members.Disconnect(ConnPeer{conn})
 	}
 }

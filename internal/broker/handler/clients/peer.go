@@ -58,7 +58,7 @@ func CallClient(p group.Peer, req *remoting.Command, timeout time.Duration, done
 	case *relayedPeer: // the request names the client
 		c.call(req, timeout, done)
 	default:
-		done(nil, ErrOtherProtocol)
+		done(nil, unreachable(p))
 	}
 }
 
@@ -66,6 +66,14 @@ func CallClient(p group.Peer, req *remoting.Command, timeout time.Duration, done
 func TellClient(p group.Peer, req *remoting.Command) error {
 	if c, ok := p.(ConnPeer); ok {
 		return c.Oneway(req)
+	}
+	return unreachable(p)
+}
+
+// unreachable returns why a peer without a classic connection gets no requests.
+func unreachable(p group.Peer) error {
+	if group.IsAway(p) {
+		return group.ErrAway
 	}
 	return ErrOtherProtocol
 }

@@ -25,7 +25,8 @@ import (
 
 // PullHandler serves pulls.
 type PullHandler struct {
-	Reader *consume.Reader
+	Reader      *consume.Reader
+	Connections *Connections
 }
 
 // ServeInline serves a pull on the goroutine that read it. It returns router.ErrWouldBlock if the pull needs the disk.
@@ -58,6 +59,7 @@ func (h *PullHandler) serve(x *remoting.Exchange, inline bool) (*remoting.Comman
 	if x.Request.Remark == router.ForwardedMark {
 		req.SuspendTimeout = min(req.SuspendTimeout, forwardedPollTime)
 	}
+	h.Connections.recognizeConsumer(x, &req.PullRequest)
 	reply := newLaterReply(x, inline)
 	if err := h.Reader.Pull(&req, reply); err != nil {
 		reply.release()

@@ -127,6 +127,7 @@ func (h *HeartbeatHandler) joinRelayed(x *remoting.Exchange, c *protocol.Relayed
 		language = remoting.LanguageOther
 	}
 	cfg, client := h.Config.Load(), group.Client{Conn: peer, ID: c.ClientID, Language: language.String(), Version: protocol.CurrentVersion, Relayed: true}
+	client.Prompt = true // the proxy reports its clients to a new master
 	for _, topic := range c.Topics {
 		if cfg.Clients.RegisterProducer && h.Topics.Get(topic) != nil {
 			h.Members.JoinProducer(client, topic, x.Arrived)

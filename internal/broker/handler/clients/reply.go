@@ -64,9 +64,8 @@ func (h *ReplyHandler) Serve(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, err
 	}
 	requester, _ := message.FindProperty(req.Properties, message.PropReplyTo)
-	if h.Producers.ProducerMoves(requester) && time.Since(x.Arrived) < requesterWait {
-		// The client that waits for the reply is reconnecting. That happens if it reaches this broker through another
-		// Goddard server (see package listener), and that server stops.
+	if h.isReconnecting(requester) && time.Since(x.Arrived) < requesterWait {
+		// The client that waits for the reply is reconnecting, because its listener or master has changed.
 		return nil, h.serveAfterReconnect(x, slices.Clone(requester))
 	}
 	// A broker that has just given up the master role cannot store the reply, but it still pushes the reply to the
@@ -97,6 +96,13 @@ func (h *ReplyHandler) Serve(x *remoting.Exchange) (*remoting.Command, error) {
 	return nil, nil
 }
 
+// isReconnecting reports whether a client that is away will soon send a heartbeat. A 4.x client sends none on a new
+// connection. A reply to it is refused at once, so that the sender has time to try the broker that got the request.
+func (h *ReplyHandler) isReconnecting(clientID []byte) bool {
+	version, away := h.Producers.ProducerAway(clientID)
+	return away && version >= protocol.V5_0_0
+}
+
 // serveAfterReconnect delays a reply message until the client that must receive it has reconnected, but at most for
 // requesterWait. The argument "requester" is that client's id. The method does not block: it starts a goroutine, which
 // waits and then calls h.serve again.
@@ -113,7 +119,7 @@ func (h *ReplyHandler) serveAfterReconnect(x *remoting.Exchange, requester []byt
 	go func() {
 		defer h.Background.Done()
 		defer memory.Release()
-		for h.Producers.ProducerMoves(requester) && time.Since(kept.Arrived) < requesterWait {
+		for h.isReconnecting(requester) && time.Since(kept.Arrived) < requesterWait {
 			if !sleep.For(h.Background.Ending(), requesterInterval) {
 				kept.ReplyTo().Send(router.RefusalOf(router.StopRefusal(kept.Request.Version)))
 				return

@@ -28,8 +28,9 @@ import (
 
 // SendHandler serves sends of new messages.
 type SendHandler struct {
-	Gate   router.Gate
-	Sender *produce.Sender
+	Gate        router.Gate
+	Sender      *produce.Sender
+	Connections *Connections
 }
 
 // ServeInline handles a request on the goroutine that read it. If the request would block, ServeInline returns
@@ -49,6 +50,7 @@ func (h *SendHandler) serve(x *remoting.Exchange, inline bool) (*remoting.Comman
 	if err := decodeSend(&req, x, inline); err != nil {
 		return nil, err
 	}
+	h.Connections.recognizeProducer(x, &req.SendRequest)
 	req.Addr = h.Gate.BornHost(x)
 	req.MayWait = x.Large
 	w := sendWaiters.Get().(*sendWaiter)

@@ -129,12 +129,11 @@ func (f *forwarder) ask(x *remoting.Exchange, by router.ServedBy, handle router.
 	}
 	vouched := f.d.Config().Controller && f.d.Key != nil && x.User != ""
 	f.nameMember(x, req, vouched)
-	var pull *forwardedPull
 	if isPull(req.Code) {
 		if x.Conn.Backlogged() {
 			return router.RefusalOf(router.ErrNoMemory)
 		}
-		pull = newForwardedPull(x, req, vouched)
+		shortenPull(x, req, vouched)
 	}
 	var read *forwardedRead
 	if returnsMessages(req.Code) {
@@ -167,9 +166,6 @@ func (f *forwarder) ask(x *remoting.Exchange, by router.ServedBy, handle router.
 			if !read.reserve(waiting, req, bytes) {
 				return router.RefusalOf(router.ErrNoMemory)
 			}
-			continue
-		}
-		if pull.addSubscription(resp, f.d.Subscription) {
 			continue
 		}
 		if resp == nil || !f.mode.refused(x.Request.Code, resp) {
@@ -211,6 +207,9 @@ func (f *forwarder) call(ctx context.Context, addr string, x *remoting.Exchange,
 	}
 	return resp, err
 }
+
+// ForwardsTo returns the address of the master to which this broker forwards requests, or "".
+func (r *Role) ForwardsTo() string { return r.mode.forwardTo(true) }
 
 // endPollsInterval is the time between two requests of EndForwardedPolls.
 const endPollsInterval = 50 * time.Millisecond

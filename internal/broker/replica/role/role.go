@@ -95,9 +95,6 @@ type Deps struct {
 	// The callback must wake all waiting pulls. The broker then refuses these pulls, which makes their consumers look
 	// up the master again.
 	Isolated func()
-	// Subscription returns a client's subscription to a topic. The client is identified by the id of its connection.
-	// The result is nil if the broker knows no such subscription, or if the consumer group must not read the topic.
-	Subscription func(conn uint64, group, topic string) *protocol.SubscriptionData
 	// MemberID returns the client id of the consumer that has joined the group through the connection with the id conn.
 	// It returns "" if there is no such consumer.
 	MemberID func(conn uint64, group string) string

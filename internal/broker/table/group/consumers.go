@@ -106,7 +106,7 @@ func (g *consumerGroup) join(m *Members, c Client, ms *Membership, now time.Time
 		return false, false
 	}
 	old := g.members[c.Conn]
-	if old != nil && now.Before(old.seen) {
+	if old != nil && !old.Unconfirmed && (now.Before(old.seen) || c.Unconfirmed) {
 		return true, true // a newer heartbeat of this connection was handled before this one
 	}
 	settings := consumeSettings{ms.Type, ms.Model, ms.From}
@@ -117,7 +117,10 @@ func (g *consumerGroup) join(m *Members, c Client, ms *Membership, now time.Time
 	case old == nil:
 		old = &member{Client: c, joined: now, settings: settings, fingerprint: ms.Fingerprint}
 		g.members[c.Conn], g.typical = old, old
-		m.updateConnGroups(c.Conn, func(groups *connGroups) { groups.consumers[g] = struct{}{} })
+		m.updateConnGroups(c.Conn, func(groups *connGroups) {
+			groups.consumers[g] = struct{}{}
+			groups.confirmed = groups.confirmed || !c.Unconfirmed
+		})
 		m.joined("consumer", g.name, c, len(g.members))
 		list = insertClient(g.listLocked(), c)
 		notify = true
@@ -126,6 +129,8 @@ func (g *consumerGroup) join(m *Members, c Client, ms *Membership, now time.Time
 			m.o.Logger.Warn("a connection changed its client id", "group", g.name, "client", c.ID, "before", old.ID, "addr", c.Conn.RemoteAddr())
 		}
 		list = insertClient(removeClient(g.listLocked(), old.Client), c)
+		m.copies.note(groupKey{name: g.name}, old.ID)
+		m.updateConnGroups(c.Conn, func(groups *connGroups) { groups.confirmed = groups.confirmed || !c.Unconfirmed })
 		old.Client = c
 	}
 	old.seen = now
@@ -146,6 +151,7 @@ func (g *consumerGroup) join(m *Members, c Client, ms *Membership, now time.Time
 	}
 	if list != nil || changed || versions != old.versions || before != g.settingsLocked() {
 		g.publishLocked(list, changed)
+		m.copies.note(groupKey{name: g.name}, c.ID)
 	}
 	if notify {
 		m.notify.add(g.name) // once, and after the change is visible
@@ -266,6 +272,7 @@ func (g *consumerGroup) leave(m *Members, conn Peer) bool {
 
 func (g *consumerGroup) removeLocked(m *Members, old *member) {
 	delete(g.members, old.Conn)
+	m.copies.note(groupKey{name: g.name}, old.ID)
 	m.resize(old, 0)
 	m.updateConnGroups(old.Conn, func(groups *connGroups) { delete(groups.consumers, g) })
 	m.left("consumer", g.name, old.Client, len(g.members))
@@ -292,7 +299,9 @@ func (g *consumerGroup) expire(m *Members, before time.Time, timedOut map[Peer]s
 	defer g.mu.Unlock()
 	for conn, old := range g.members {
 		if old.seen.Before(before) {
-			timedOut[conn] = old.ID
+			if !old.Unconfirmed {
+				timedOut[conn] = old.ID
+			}
 			g.removeLocked(m, old)
 		}
 	}

@@ -19,6 +19,11 @@ type Client struct {
 	Language string // RocketMQ's name for the client's language, such as JAVA
 	Relayed  bool   // true if the client is connected through a proxy
 	Version  int32
+	User     string // "" without access control
+	// Prompt is true if the client finds a new master within seconds, and sends it a heartbeat at once.
+	Prompt bool
+	// Unconfirmed is true if the client was recognized by another request, and has sent no heartbeat on Conn yet.
+	Unconfirmed bool
 }
 
 // Membership is the part of a heartbeat that describes one consumer group.
@@ -59,7 +64,7 @@ type MembersOptions struct {
 // consumers. A client is identified by its connection, so a client that reconnects is listed twice until its old
 // connection is closed.
 //
-// Lock order: consumerGroup.mu or producerGroup.mu, then Members.mu. A heartbeat that changes nothing takes only the
+// Lock order: awayTable.mu, then consumerGroup.mu or producerGroup.mu, then Members.mu. A heartbeat that changes nothing takes only the
 // lock of its group.
 type Members struct {
 	o         MembersOptions
@@ -68,37 +73,39 @@ type Members struct {
 	notify    notifyQueue
 
 	changes memberChanges
+	away    awayTable
+	copies  Copies
 
 	mu    vsync.Mutex
 	conns map[Peer]*connGroups
 	// producing maps the client id of each producer to the producer's newest connection.
 	producing map[string]Peer
-	// reconnecting holds the client ids of the producers that are moving from a stopping server to another one. Reply
-	// messages for these producers wait for the new connection (see ProducerMoves). Timers limit how long an id stays
-	// in the map, and the value counts the id's running timers (see expectProducer).
-	reconnecting map[string]int
-	size         int // the memory that all memberships need, in bytes
+	size      int // the memory that all memberships need, in bytes
 }
 
 // connGroups holds the consumer groups and producer groups that the client of one connection has joined.
 type connGroups struct {
 	consumers map[*consumerGroup]struct{}
 	producers map[*producerGroup]struct{}
-	size      int // the memory that the memberships of this connection need, in bytes
+	size      int  // the memory that the memberships of this connection need, in bytes
+	confirmed bool // the client has sent a heartbeat on this connection
 }
 
 // NewMembers returns a Members without clients. The caller must call Run, which notifies members of changes and removes
 // clients whose heartbeats have timed out.
 func NewMembers(o MembersOptions) *Members {
-	return &Members{
-		o:            o,
-		consumers:    nametable.New[consumerGroup](),
-		producers:    nametable.New[producerGroup](),
-		notify:       notifyQueue{groups: map[string]struct{}{}, wake: make(chan struct{}, 1)},
-		conns:        map[Peer]*connGroups{},
-		producing:    map[string]Peer{},
-		reconnecting: map[string]int{},
+	m := &Members{
+		o:         o,
+		consumers: nametable.New[consumerGroup](),
+		producers: nametable.New[producerGroup](),
+		notify:    notifyQueue{groups: map[string]struct{}{}, wake: make(chan struct{}, 1)},
+		conns:     map[Peer]*connGroups{},
+		producing: map[string]Peer{},
+		away:      awayTable{groups: map[groupKey]map[string]*awayPeer{}},
+		copies:    Copies{wake: make(chan struct{}, 1)},
 	}
+	m.copies.members = m
+	return m
 }
 
 // Join adds a client to a consumer group, or updates its membership from a heartbeat.
@@ -107,25 +114,24 @@ func NewMembers(o MembersOptions) *Members {
 // themselves. Join returns false if the broker has no subscriptions with that hash. The client must then send them in
 // full.
 func (m *Members) Join(c Client, ms Membership, now time.Time) (known bool) {
+	known = m.addConsumer(c, &ms, now)
+	if c.Conn.Closed() {
+		// The connection may have closed just before the join. Disconnect then ran too early to remove the client
+		// from this group, so call it again.
+		m.Disconnect(c.Conn)
+	} else if known || !ms.Unchanged {
+		m.forgetAway(groupKey{name: ms.Group}, c.ID)
+	}
+	return known
+}
+
+func (m *Members) addConsumer(c Client, ms *Membership, now time.Time) (known bool) {
 	for {
 		g, _ := m.consumers.GetOrPut(ms.Group, func() *consumerGroup { return newConsumerGroup(ms.Group) })
-		known, ok := g.join(m, c, &ms, now)
-		if !ok {
-			continue // the group lost its last member meanwhile, and was removed from the table
+		// The join fails if the group has lost its last member meanwhile, and was removed from the table.
+		if known, ok := g.join(m, c, ms, now); ok {
+			return known
 		}
-		if c.Conn.Closed() {
-			// The connection may have closed just before the join. Disconnect then ran too early to remove the client
-			// from this group, so call it again.
-			m.Disconnect(c.Conn)
-		} else {
-			// Remove the client's previous connection, if the group still lists it. That happens in this case:
-			//  1. The client reaches this broker through a Goddard server that acts as a proxy.
-			//  2. The proxy stops, and its connection to this broker closes. DisconnectAfter leaves that connection in
-			//     the group, so that the client stays a member.
-			//  3. The client joins again through another proxy.
-			m.LeaveClosed(c.ID, ms.Group)
-		}
-		return known
 	}
 }
 
@@ -162,6 +168,7 @@ func (m *Members) Disconnect(conn Peer) {
 func (m *Members) Expire(now time.Time) {
 	defer m.summarize(now)
 	before := now.Add(-m.o.Expiry())
+	m.expireAway(now)
 	timedOut := map[Peer]string{}
 	m.consumers.Each(func(_ string, g *consumerGroup) bool {
 		g.expire(m, before, timedOut)

@@ -28,17 +28,22 @@ type producerGroup struct {
 
 // JoinProducer adds a client to a producer group, or records its heartbeat.
 func (m *Members) JoinProducer(c Client, group string, now time.Time) {
+	m.addProducer(c, group, now)
+	if c.Conn.Closed() { // see Join
+		m.Disconnect(c.Conn)
+	} else {
+		m.forgetAway(groupKey{name: group, producers: true}, c.ID)
+	}
+}
+
+func (m *Members) addProducer(c Client, group string, now time.Time) {
 	for {
 		g, _ := m.producers.GetOrPut(group, func() *producerGroup {
 			return &producerGroup{name: group, members: map[Peer]*member{}}
 		})
-		if !g.join(m, c, now) {
-			continue
+		if g.join(m, c, now) {
+			return
 		}
-		if c.Conn.Closed() { // see Join
-			m.Disconnect(c.Conn)
-		}
-		return
 	}
 }
 
@@ -106,12 +111,16 @@ func (g *producerGroup) join(m *Members, c Client, now time.Time) bool {
 		return false
 	}
 	old := g.members[c.Conn]
+	if old != nil && c.Unconfirmed && !old.Unconfirmed {
+		return true // a heartbeat has overtaken the send
+	}
 	if old != nil {
 		old.seen = now
 		if old.Client == c {
 			return true
 		}
 		m.forget(old.Client)
+		m.copies.note(groupKey{name: g.name, producers: true}, old.ID)
 	} else {
 		m.joined("producer", g.name, c, len(g.members)+1)
 	}
@@ -122,8 +131,12 @@ func (g *producerGroup) join(m *Members, c Client, now time.Time) bool {
 	g.members[c.Conn] = next
 	m.updateConnGroups(c.Conn, func(groups *connGroups) {
 		groups.producers[g] = struct{}{}
-		m.producing[c.ID] = c.Conn
+		groups.confirmed = groups.confirmed || !c.Unconfirmed
+		if !IsAway(c.Conn) {
+			m.producing[c.ID] = c.Conn
+		}
 	})
+	m.copies.note(groupKey{name: g.name, producers: true}, c.ID)
 	m.resize(next, membershipSize+len(g.name))
 	return true
 }
@@ -138,6 +151,7 @@ func (g *producerGroup) leave(m *Members, conn Peer) {
 
 func (g *producerGroup) removeLocked(m *Members, old *member) {
 	delete(g.members, old.Conn)
+	m.copies.note(groupKey{name: g.name, producers: true}, old.ID)
 	m.resize(old, 0)
 	m.left("producer", g.name, old.Client, len(g.members))
 	last := false
@@ -168,7 +182,9 @@ func (g *producerGroup) expire(m *Members, before time.Time, timedOut map[Peer]s
 	defer g.mu.Unlock()
 	for conn, old := range g.members {
 		if old.seen.Before(before) {
-			timedOut[conn] = old.ID
+			if !old.Unconfirmed {
+				timedOut[conn] = old.ID
+			}
 			g.removeLocked(m, old)
 		}
 	}

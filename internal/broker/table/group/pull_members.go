@@ -16,6 +16,26 @@ func (c *Consumers) OwnSubscription(conn uint64, topic string) (own *protocol.Su
 	return nil, c.own != nil
 }
 
+// AwaySubscription returns the subscription that a pull means if the members differ, and the pull's connection belongs
+// to none of them. The result is nil unless the version identifies one expression among the members that are away.
+// anyAway reports whether such a member subscribes to the topic.
+func (c *Consumers) AwaySubscription(topic string, version int64) (found *protocol.SubscriptionData, anyAway bool) {
+	for _, s := range c.own[awayID] {
+		if s.Topic != topic {
+			continue
+		}
+		anyAway = true
+		if s.SubVersion != version {
+			continue
+		}
+		if found != nil && (found.SubString != s.SubString || found.ExpressionType != s.ExpressionType) {
+			return nil, true
+		}
+		found = s
+	}
+	return found, anyAway
+}
+
 // ownSubscriptionsLocked returns the value of Consumers.own.
 func (g *consumerGroup) ownSubscriptionsLocked() map[uint64][]*protocol.SubscriptionData {
 	differ := false
@@ -27,7 +47,11 @@ func (g *consumerGroup) ownSubscriptionsLocked() map[uint64][]*protocol.Subscrip
 	}
 	own := make(map[uint64][]*protocol.SubscriptionData, len(g.members))
 	for conn, c := range g.members {
-		if !c.Relayed { // these share a connection, and send their filter with each request
+		switch {
+		case c.Relayed: // these share a connection, and send their filter with each request
+		case IsAway(conn):
+			own[awayID] = append(own[awayID], c.subs...)
+		default:
 			own[conn.ID()] = c.subs
 		}
 	}

@@ -38,14 +38,20 @@ final class Worker {
 
   static void run(Harness harness, String nameServers, String[] words) throws Exception {
     // Rebalances every second, and sends heartbeats every second, so that a restarted broker soon has this member.
-    System.setProperty("rocketmq.client.rebalance.waitInterval", "1000");
+    // A sixth word "defaults" keeps the client's own intervals.
+    boolean defaults = words.length > 5 && words[5].equals("defaults");
+    if (!defaults) {
+      System.setProperty("rocketmq.client.rebalance.waitInterval", "1000");
+    }
     Worker worker = new Worker(harness, words[3]);
     try (Clients clients = new Clients(nameServers)) {
       DefaultMQPushConsumer c = clients.push(words[1]);
       c.setPullThresholdForQueue(CACHED);
       c.setPullBatchSize(BATCH);
-      c.setHeartbeatBrokerInterval(1000);
-      c.setPollNameServerInterval(1000); // the first heartbeat creates the retry topic of the group
+      if (!defaults) {
+        c.setHeartbeatBrokerInterval(1000);
+        c.setPollNameServerInterval(1000); // the first heartbeat creates the retry topic of the group
+      }
       c.setConsumeMessageBatchMaxSize(1);
       c.setMaxReconsumeTimes(Integer.parseInt(words[4]));
       if (words[2].equals("orderly")) {
