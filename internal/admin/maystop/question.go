@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
@@ -19,7 +20,7 @@ import (
 const (
 	// pollInterval is the shortest time between two checks. A random part separates callers that have collided.
 	pollInterval = time.Second
-	// patience is how long a waiting caller tolerates errors, or a lost quorum while all servers wait to stop.
+	// patience is how long a waiting caller tolerates errors, or signs that the cluster is being shut down.
 	patience = 30 * time.Second
 	// withdrawTimeout limits the attempt to withdraw an announcement after the caller has given up.
 	withdrawTimeout = 2 * time.Second
@@ -114,29 +115,28 @@ func (q *Question) keepWaiting(ctx context.Context, answer *Answer) error {
 	if !q.UnlessAllStop {
 		return nil
 	}
-	if answer.allStop {
-		q.disconnect(ctx)
-	} else {
+	if !answer.allStop {
 		q.lastStaying = time.Now()
 	}
 	// The announcement is repeated, so that it does not expire.
 	if err := q.announce(ctx, protocol.StopWaiting); err != nil {
 		return err
 	}
-	if answer.allStop && !answer.hasLeader() {
-		return ErrAllStop // There is no quorum left to protect.
+	if answer.allStop && (!answer.hasLeader() || q.hasLostName(ctx)) {
+		return ErrAllStop // There is no quorum left to protect, or no server will return.
 	}
 	return nil
 }
 
-// disconnect makes the next request look up the name of the server again. When a Helm release is uninstalled, the names
-// of its servers disappear. The resulting errors end the wait, because no server will return.
-func (q *Question) disconnect(ctx context.Context) {
+// hasLostName reports whether DNS denies that the server's name exists, as it does after a Helm release is uninstalled.
+// Requests do not notice that, because connections use the last good address of a name.
+func (q *Question) hasLostName(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, q.Conn.Timeout())
 	defer cancel()
-	if conn, err := q.Conn.Connect(ctx, q.Server); err == nil {
-		_ = conn.Close()
-	}
+	host, _, _ := net.SplitHostPort(q.Server)
+	_, err := net.DefaultResolver.LookupHost(ctx, host)
+	failure, ok := errors.AsType[*net.DNSError](err)
+	return ok && failure.IsNotFound
 }
 
 // askOnce checks the cluster. If a reservation is wanted, it reserves the stop and checks again, see the package
