@@ -44,8 +44,8 @@ type Peers struct {
 	Metadata        *metadata.Store
 }
 
-// Readers returns one result for each topic. Only the first one has definitions, and only if the controllers do not
-// distribute them. It blocks.
+// Readers returns one result for each topic. Only the first one has definitions, without those that the controllers
+// give this broker. It blocks.
 func (p Peers) Readers(ctx context.Context, topics []string) []Readers {
 	results := make([]Readers, len(topics))
 	sharing := p.Metadata.BrokerGroups()
@@ -61,7 +61,8 @@ func (p Peers) Readers(ctx context.Context, topics []string) []Readers {
 		for i, topic := range topics {
 			var found protocol.TopicReaders
 			if err == nil {
-				found, err = other.readers(ctx, topic, i == 0 && !p.Metadata.Shared())
+				found, err = other.readers(ctx, topic, i == 0)
+				found.Definitions = slices.DeleteFunc(found.Definitions, p.comesFromControllers)
 			}
 			matters := err != nil && (!shares || p.definedOn(name, topic))
 			mu.Lock()
@@ -106,6 +107,17 @@ func (p Peers) masters(ctx context.Context, sharing map[string]string) (map[stri
 	}
 	delete(masters, p.Broker)
 	return masters, nil
+}
+
+// comesFromControllers reports whether the metadata decides the settings of a consumer group at this broker. It does
+// not if the group was created only at other broker groups.
+func (p Peers) comesFromControllers(c *protocol.SubscriptionGroupConfig) bool {
+	if c == nil || !p.Metadata.Shared() {
+		return false
+	}
+	var d metadata.Definition
+	e, exists := p.Metadata.Get(metadata.Groups, c.GroupName)
+	return !exists || e.Decode(&d) != nil || d.On(p.Broker) != nil
 }
 
 // definedOn reports whether the metadata gives a topic queues on a broker group.
