@@ -56,7 +56,7 @@ func (p *port) ServeCommand(x *remoting.Exchange) {
 	local, _ := netip.ParseAddrPort(x.Conn.LocalAddr()) // invalid for a network without IP addresses
 	s.localIP = local.Addr()
 	// With further ports, the pulls and the commits of a client use different connections.
-	if len(p.listener.sockets) == 1 && isJava4(&x.Request) {
+	if len(p.listener.sockets) == 1 && router.IsJava4(&x.Request) {
 		s.lostPulls = newLostPulls(x.Conn)
 	}
 	p.sessions.Store(x.Conn, s)

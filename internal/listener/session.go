@@ -40,7 +40,7 @@ func (s *session) serve(x *remoting.Exchange) {
 		s.server.own.ServeCommand(x)
 	case s.lostPulls != nil && s.lostPulls.intercept(x):
 	default:
-		x = guardOffsetQuery(x)
+		x = router.GuardOffsetQuery(x)
 		if err := s.askBrokers(x); err != nil {
 			x.ReplyTo().Queue(router.RefusalOf(err))
 		}

@@ -89,6 +89,7 @@ const goAwayVersion = 475
 // known, then that the server is not stopping, and then the caller's rights.
 func (r *Router) ServeCommand(x *remoting.Exchange) {
 	namespace.Reset(x)
+	x = GuardOffsetQuery(x)
 	route := r.table.find(x.Request.Code)
 	if route == nil {
 		x.ReplyTo().Queue(answerOf(protocol.Errorf(protocol.RequestCodeNotSupported,

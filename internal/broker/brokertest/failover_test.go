@@ -181,6 +181,11 @@ func TestOffsetsAtEmptyReplica(t *testing.T) {
 	if a := r.call(protocol.QueryConsumerOffset, query); a.Code != protocol.ServiceNotAvailable {
 		t.Errorf("response %s %q", protocol.ResponseName(a.Code), a.Remark)
 	}
+	const java49 = 407 // It takes any error for a missing offset.
+	a := r.callAs(java49, &remoting.Command{Code: protocol.QueryConsumerOffset, Fields: query.fields()})
+	if a.Code != protocol.Success || len(a.Fields) > 0 {
+		t.Errorf("Java 4.9 gets %s with the fields %q", protocol.ResponseName(a.Code), a.Fields)
+	}
 	c.elect(r.id)
 	r.until("the master responds that there is no offset", func() bool { return r.call(protocol.QueryConsumerOffset, query).Code == protocol.QueryNotFound })
 }
