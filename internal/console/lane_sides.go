@@ -6,6 +6,7 @@ package console
 // The table that compares the lanes of a group with their base.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -23,7 +24,7 @@ const maxSideTopics = 20
 // sideRow is a base group or a lane at all brokers.
 type sideRow struct {
 	Group  string      `json:"group" doc:"name of the base group or of the lane"`
-	Takes  []string    `json:"takes,omitempty" doc:"the lane's filter or share; several if the brokers differ; absent for the base"`
+	Takes  []string    `json:"takes,omitempty" doc:"the lane's filter or real share; several if the brokers differ; absent for the base"`
 	States []sideState `json:"states,omitempty" doc:"states of the lane; several if the brokers differ; absent for the base"`
 	Rate   *float64    `json:"deliveredPerSecond,omitempty" doc:"messages per second that the group has received in the last minute; absent if unknown"`
 	Failed *float64    `json:"failedPerSecond,omitempty" doc:"messages per second that became retries or dead letters in the last minute; absent if unknown"`
@@ -67,8 +68,8 @@ func sidesOf(lanes []laneRow) []sideRow {
 			rows = append(rows, sideRow{Group: l.Lane})
 		}
 		row := &rows[len(rows)-1]
-		if l.Takes != "" && !slices.Contains(row.Takes, l.Takes) {
-			row.Takes = append(row.Takes, l.Takes)
+		if takes := cmp.Or(l.Share, l.Takes); takes != "" && !slices.Contains(row.Takes, takes) {
+			row.Takes = append(row.Takes, takes)
 		}
 		i := slices.IndexFunc(row.States, func(s sideState) bool { return s.State == l.State })
 		if i < 0 {

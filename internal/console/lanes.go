@@ -26,12 +26,13 @@ type laneRow struct {
 	Takes    string `json:"takes,omitempty" doc:"the lane's filter, or its share such as 5%; absent for a deleted lane"`
 	Fallback string `json:"fallback,omitempty" doc:"how long the lane may have no member before its messages go to the base, or never; absent for a deleted lane"`
 	State    string `json:"state" enum:"starting|active|fallen-back|deleted" doc:"state of the lane; fallen-back means that it has no member and the base gets its messages, and deleted means that its last messages still go to the base"`
+	Share    string `json:"realShare,omitempty" doc:"share that the lane really gets, which other lanes can lower"`
 }
 
 // setLanes sets the lanes of the group, or the group itself if it is a lane.
 func (p *groupPage) setLanes(checks map[string]*protocol.GroupCheck) {
 	for _, l := range groupadmin.LanesIn(checks) {
-		p.Lanes = append(p.Lanes, laneRow{l.Lane, l.Base, l.Broker, l.Takes, l.Fallback, l.State})
+		p.Lanes = append(p.Lanes, laneRow{l.Lane, l.Base, l.Broker, l.Takes, l.Fallback, l.State, l.ShareText()})
 	}
 }
 

@@ -46,3 +46,15 @@ func TestLaneIsShownOnce(t *testing.T) {
 		t.Errorf("rows %+v, want %+v", got, want)
 	}
 }
+
+func TestLaneShowsItsRealShare(t *testing.T) {
+	t.Parallel()
+	r := start(t)
+	r.must("POST", "/groups", map[string]any{"name": "billing"}, nil)
+	for _, name := range []string{"first", "second"} {
+		r.must("POST", "/groups", map[string]any{"name": name, "laneOf": "billing", "lanePercent": 60}, nil)
+	}
+	if page := r.page("/groups/billing"); !strings.Contains(page, ">60%<") || !strings.Contains(page, ">40%<") {
+		t.Errorf("the page does not show 60%% and 40%%:\n%s", page)
+	}
+}
