@@ -55,7 +55,7 @@ var _ = register(feature{
 
 // formatBeforeUpgrade returns the format of the oldest release that has the features of the run.
 func (w *world) formatBeforeUpgrade() int {
-	if w.has("broadcast") {
+	if w.has("broadcast") || w.has("lanes") {
 		return dataformat.V6
 	}
 	return dataformat.LastAutomatic

@@ -25,9 +25,9 @@ var _ = register(feature{
 })
 
 var (
-	ruleDeparted     = newRule("departed member", "develop/broadcasting.md", "do not wait for a departed member")
-	ruleEarlyRestart = newRule("restart of a present member", "develop/broadcasting.md",
-		"it gets the missed messages late, and the newer ones twice")
+	ruleDeparted     = newRule("departed member", knownLimits, "do not wait for a departed member")
+	ruleEarlyRestart = newRule("restart of a present member", knownLimits,
+		"restarts before the broker has noticed its end")
 )
 
 const (
