@@ -16,11 +16,6 @@ metadata:
   labels: {{- include "goddard.labels" . | nindent 4 }}
 spec:
   selector: {{- include "goddard.labels" . | nindent 4 }}
-  {{- if not (.Values.oidc).issuer }}
-    # Each server generates its own password for the console, so all requests go to one server.
-    statefulset.kubernetes.io/pod-name: {{ .Release.Name }}-0
-  publishNotReadyAddresses: true
-  {{- end }}
   ports:
     # The name differs from "http", so that the ServiceMonitor does not find a pod twice.
     - {name: {{ $protocol }}-console, port: 8080, appProtocol: {{ $protocol }}}
