@@ -83,5 +83,5 @@ func TestRightsPage(t *testing.T) {
 		calls[needs[name]] = append(calls[needs[name]], "`"+name+"`")
 	}
 	section("gRPC", calls)
-	checkPage(t, "../../docs/operate/security.md", strings.TrimSuffix(page.String(), "\n"))
+	checkPage(t, "../../docs/reference/rights.md", strings.TrimSuffix(page.String(), "\n"))
 }
