@@ -27,14 +27,16 @@ func TestTranslationsHaveTheEnglishCommands(t *testing.T) {
 	if len(pages) == 0 {
 		t.Fatal("docs/start has no pages")
 	}
-	// In the folder develop, only some pages have a translation.
-	translated, _ := filepath.Glob("../../docs/zh-CN/develop/*.md")
+	// In the other folders, only some pages have a translation.
+	translated, _ := filepath.Glob("../../docs/zh-CN/*/*.md")
 	if len(translated) == 0 {
-		t.Fatal("docs/zh-CN/develop has no pages")
+		t.Fatal("docs/zh-CN has no pages")
 	}
 	for _, page := range translated {
 		pages = append(pages, strings.Replace(filepath.ToSlash(page), "zh-CN/", "", 1))
 	}
+	slices.Sort(pages)
+	pages = slices.Compact(pages)
 	readme := read("../../README.zh-CN.md")
 	for _, page := range pages {
 		translation := "docs/zh-CN/" + filepath.Base(filepath.Dir(page)) + "/" + filepath.Base(page)
