@@ -10,7 +10,7 @@ var features = []struct {
 }{
 	{V5, "gRPC push consumers keep their messages when a server restarts"},
 	{V6, "consumer lanes, broadcasting at the server, paused members, purging topics, and namespaces"},
-	{V7, "exact shares of consumer lanes"},
+	{V7, "exact shares of consumer lanes, and handing their messages back without copies"},
 	{V7, "limits of namespaces"},
 	{V7, "logins and jobs of the console at every server"},
 }
