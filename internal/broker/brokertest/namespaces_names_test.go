@@ -89,10 +89,11 @@ func TestRetryTopicIsInTheNamespaceOfItsOwner(t *testing.T) {
 	// A group of the namespace can share the topic, and gets only its own retries.
 	r.group(func(c *protocol.SubscriptionGroupConfig) { c.GroupName = "audit_test%orders" })
 	refused()
-	r.send("%RETRY%orders", "own", other)
+	r.send("%RETRY%orders", "own", inNamespace("audit_test", props("RETRY_TOPIC=jobs")))
 	r.readable("%RETRY%audit_test%orders", 0, 2)
 	if a := r.pull("%RETRY%orders", "orders", 0, other); a.bodies() != "own" {
 		t.Errorf("the group of the namespace gets %q %s", a.Body, a.Remark)
 	}
 	p.gets("secret")
+	p.gets("")
 }

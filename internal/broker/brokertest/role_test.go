@@ -58,8 +58,10 @@ func TestSlaveBecomesMaster(t *testing.T) {
 		return refused["request_code=send_message_v2 reason=rejectrequest"] > 0
 	})
 
-	if a := slave.success(protocol.UpdateBrokerConfig, nil, text("brokerRole=ASYNC_MASTER\n")...); a.Remark != "" {
-		t.Errorf("remark %q", a.Remark)
+	// The takeover was interrupted, so this is a promotion by hand. It needs no restart.
+	promoted := slave.success(protocol.UpdateBrokerConfig, nil, text("brokerRole=ASYNC_MASTER\n")...)
+	if !strings.HasPrefix(promoted.Remark, "warning: this slave becomes the master") {
+		t.Errorf("remark %q", promoted.Remark)
 	}
 	if a := <-waited; a.Code != protocol.Success {
 		t.Errorf("sent before the slave was the master: %s %s", protocol.ResponseName(a.Code), a.Remark)
