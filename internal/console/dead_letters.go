@@ -220,7 +220,7 @@ func showDeadLetters(ctx context.Context, c *call, in *deadLettersQuery) (*deadL
 
 type resendInput struct {
 	groupName
-	Places []string `json:"places" doc:"positions of the dead letters to resend, each in the form broker:queue@offset; if given, reason, text and state are ignored; default: all dead letters that match those filters"`
+	Places []string `json:"places" selects:"true" doc:"positions of the dead letters to resend, each in the form broker:queue@offset; if given, it must not be empty, and reason, text and state are ignored; default: all dead letters that match those filters"`
 	letterFilter
 	ToTopic bool    `json:"toTopic" doc:"true sends the messages to their original topic, where all groups receive them; default: only this group receives them"`
 	Rate    float64 `json:"rate" doc:"maximum number of messages to resend per second; default: no limit"`

@@ -56,6 +56,9 @@ func (o *operation) decode(w http.ResponseWriter, r *http.Request, now time.Time
 		if f.Tag.Get("need") != "" && field.IsZero() {
 			return nil, invalid("%s is missing", name)
 		}
+		if f.Tag.Get("selects") != "" && field.Len() == 0 && (!field.IsNil() || len(texts) > 0) {
+			return nil, invalid("%s is empty: name at least one, or omit it to select all", name)
+		}
 		if allowed := f.Tag.Get("enum"); allowed != "" && !field.IsZero() && !slices.Contains(strings.Split(allowed, "|"), field.String()) {
 			return nil, invalid("%s=%s: want one of %s", name, field.String(), strings.ReplaceAll(allowed, "|", ", "))
 		}

@@ -47,6 +47,7 @@ const maxPlainBody = 256 << 10
 // operate returns an operation. Parameters are the fields of I: those in the path, and the others in the query of GET and DELETE
 // requests or in the body of others. Tags of the fields: json is the name, doc describes it, enum lists the allowed values, and
 // need:"true" means that it must not be empty. With time:"ahead", a duration given as a time counts from now, not back from now.
+// A list with selects:"true" may be omitted, which selects everything, but must not be empty.
 // A time called since must not be after one called until.
 func operate[I, O any](route string, needs role, action string, f func(context.Context, *call, *I) (*O, error)) *operation {
 	method, path, _ := strings.Cut(route, " ")

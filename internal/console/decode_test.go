@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package console
+
+import (
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestEmptySelectionIsRefused(t *testing.T) {
+	t.Parallel()
+	o := operate("POST /dead-letters/{group}/resend", operator, "", resendDeadLetters)
+	for body, empty := range map[string]bool{
+		`{"places":[]}`:        true,
+		`places=`:              true,
+		`{}`:                   false,
+		`{"places":null}`:      false,
+		`{"places":["a:0@1"]}`: false,
+		`places=a:0@1`:         false,
+		`text=`:                false,
+	} {
+		req := httptest.NewRequest("POST", "/", strings.NewReader(body))
+		req.SetPathValue("group", "workers")
+		if body[0] != '{' {
+			req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+		}
+		_, err := o.decode(httptest.NewRecorder(), req, time.Now())
+		if (err != nil) != empty || empty && !strings.Contains(err.Error(), "places is empty") {
+			t.Errorf("%s: got the error %v", body, err)
+		}
+	}
+}
