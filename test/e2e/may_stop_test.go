@@ -99,3 +99,26 @@ func testMayStopNoticesADrain(t *testing.T) {
 		return r.code == 1 && strings.Contains(r.err, c.servers[0].nameServer+" is about to stop")
 	})
 }
+
+func TestReservationIsReleased(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		c := newPlacedCluster(t, 3, "--replicas", "3")
+		c.startAll()
+		c.settled(3, 3)
+		first, second := c.servers[0].nameServer, c.servers[1].nameServer
+		c.mustRun("cluster", "may-stop", first, "--wait", "--reserve")
+		c.wantRefused("may not stop", "cluster", "may-stop", second)
+		c.mustRun("cluster", "may-stop", first, "--release")
+		c.mustRun("cluster", "may-stop", second, "--wait", "--max-wait", "20s")
+
+		for field, args := range map[string]string{"released": first + " --release", "mayStop": "unknown"} {
+			r := run(t, "", c.command(strings.Fields("cluster may-stop -o json "+args)...)...)
+			var got map[string]any
+			err := json.Unmarshal([]byte(r.out), &got)
+			yes, present := got[field].(bool)
+			if err != nil || r.code == 0 || yes || !present || got["error"] == nil || strings.Contains(r.err, "pod") {
+				t.Errorf("%s: exit code %d, %s%s", args, r.code, r.out, r.err)
+			}
+		}
+	})
+}

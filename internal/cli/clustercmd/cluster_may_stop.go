@@ -4,6 +4,7 @@
 package clustercmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -32,7 +33,8 @@ func newClusterMayStop() *cobra.Command {
 			"If several scripts may stop servers at the same time, each must use --reserve. The command then\n" +
 			"counts a reserved server as stopped, until that server restarts or 5 minutes have passed.\n\n" +
 			"The hook of the Helm chart waits with --unless-all-stop. --release ends such a wait, so that the pod\n" +
-			"stops even if that causes an outage. The waiting command then exits with 1.\n\n" +
+			"stops even if that causes an outage. The waiting command then exits with 1. If no such command waits,\n" +
+			"--release ends the reservation of the server.\n\n" +
 			"The check needs the right Get on the cluster. --reserve, --unless-all-stop and --release need the\n" +
 			"same rights as 'goddard cluster remove'.",
 		Example: "  goddard cluster may-stop mq2\n" +
@@ -48,7 +50,8 @@ func newClusterMayStop() *cobra.Command {
 			case (q.UnlessAllStop || q.MaxWait != 0) && !q.Wait:
 				return command.Usagef("--unless-all-stop and --max-wait need --wait")
 			case release && (q.Wait || q.Reserve):
-				return command.Usagef("--release ends the wait of another command: omit --wait and --reserve")
+				return command.Usagef(
+					"--release ends the wait or reservation of another command: omit --wait and --reserve")
 			}
 			if err := readAllStopWait(cmd, &q); err != nil {
 				return err
@@ -58,24 +61,28 @@ func newClusterMayStop() *cobra.Command {
 				return err
 			}
 			defer done()
+			fail := func(err error) error {
+				return printNoAnswer(cmd, f.Output.Value, cmp.Or(q.Server, host), release, err)
+			}
 			q.Conn = conn
 			q.Waiting = reportWaiting(cmd)
 			q.Server, err = findServer(cmd.Context(), conn, host)
 			if errors.Is(err, clusteradmin.ErrNoController) {
-				return fmt.Errorf("%w. No other server would take over from a master that stops", err)
+				return fail(fmt.Errorf("%w. No other server would take over from a master that stops", err))
 			}
 			if err != nil {
-				return f.Explain(err)
+				return fail(f.Explain(err))
 			}
 			if release {
-				if err := maystop.Release(cmd.Context(), conn, q.Server); err != nil {
-					return f.Explain(err)
+				outcome, err := maystop.Release(cmd.Context(), conn, q.Server)
+				if err != nil {
+					return fail(f.Explain(err))
 				}
-				return printReleased(cmd, f.Output.Value, q.Server)
+				return printReleased(cmd, f.Output.Value, q.Server, outcome)
 			}
 			answer, err := q.Ask(cmd.Context())
 			if err != nil {
-				return f.Explain(err)
+				return fail(f.Explain(err))
 			}
 			return printMayStop(cmd, f.Output.Value, answer)
 		},
@@ -88,7 +95,7 @@ func newClusterMayStop() *cobra.Command {
 		"end --wait with an error when all running servers have waited with this flag for --all-stop-wait")
 	cmd.Flags().DurationVar(&q.AllStopWait, "all-stop-wait", maystop.DefaultAllStopWait,
 		"time that --unless-all-stop gives a stopped server to return; also $"+command.AllStopWaitVariable)
-	cmd.Flags().BoolVar(&release, "release", false, "end the wait of a command with --unless-all-stop for this server")
+	cmd.Flags().BoolVar(&release, "release", false, "end this server's reservation, or its wait with --unless-all-stop")
 	return cmd
 }
 
@@ -109,11 +116,27 @@ func readAllStopWait(cmd *cobra.Command, q *maystop.Question) error {
 	return nil
 }
 
-func printReleased(cmd *cobra.Command, format, server string) error {
-	if format == "json" {
-		return render.PrintJSON(cmd.OutOrStdout(), map[string]any{"server": server, "released": true})
+// printNoAnswer prints a failure as a "no" if the format is JSON, and returns the failure.
+func printNoAnswer(cmd *cobra.Command, format, server string, release bool, failure error) error {
+	if format != "json" {
+		return failure
 	}
-	_, err := fmt.Fprintln(cmd.OutOrStdout(), server, "no longer waits to stop")
+	result := map[string]any{"mayStop": false, "reserved": false, "obstacles": []maystop.Obstacle{}}
+	if release {
+		result = map[string]any{"released": false}
+	}
+	result["server"] = server
+	result["error"] = failure.Error()
+	_ = render.PrintJSON(cmd.OutOrStdout(), result) // The command fails in any case.
+	return failure
+}
+
+func printReleased(cmd *cobra.Command, format, server string, outcome maystop.Outcome) error {
+	if format == "json" {
+		released := outcome != maystop.AlreadyStopping
+		return render.PrintJSON(cmd.OutOrStdout(), map[string]any{"server": server, "released": released})
+	}
+	_, err := fmt.Fprintln(cmd.OutOrStdout(), server, outcome)
 	return err
 }
 
