@@ -58,3 +58,9 @@ func TestProduceReportsARefusalOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestProduceSaysThatItHasStoppedEarly(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t, "--auth", "--set", "autoCreateTopicEnable=false")
+	g.expect(g.admin, "produce nothing a b c", false, "stopped after message 1, and skipped any further input")
+}

@@ -252,7 +252,7 @@ func (f *produceFlags) send(cmd *cobra.Command, p *client.Producer, template cli
 		}
 	}
 	s.flush(ctx)
-	return f.outcome(ctx, s.sent, s.failed)
+	return s.outcome(ctx)
 }
 
 // repeated returns the bodies a number of times, but their errors only once.
@@ -277,8 +277,13 @@ func repeated(bodies iter.Seq2[string, error], times int) iter.Seq2[string, erro
 	}
 }
 
-func (f *produceFlags) outcome(ctx context.Context, sent, failed int) error {
+// outcome returns the error that summarizes the sends, or nil if all have succeeded.
+func (s *lineSender) outcome(ctx context.Context) error {
+	sent, failed := s.sent, s.failed
 	switch {
+	case failed > 0 && s.stopped: // Counting the rest could block on the input.
+		return fmt.Errorf("%d of %d messages were not sent; stopped after message %[2]d, and skipped any further input",
+			failed, sent+failed)
 	case failed > 0:
 		return fmt.Errorf("%d of %d messages were not sent", failed, sent+failed)
 	case ctx.Err() != nil:
