@@ -68,3 +68,20 @@ func TestUserConfinedToANamespace(t *testing.T) {
 	}
 	g.expect(g.admin, "acl grant team --consume orders", true, "not confined")
 }
+
+func TestAdviceFitsTheRefusal(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t, "--auth", "--console=false", "--set", "enableNamespaces=true")
+	g.do("topic create test%orders prod%orders -q 1")
+	team := g.keys("user confine team test --role viewer")
+	g.expect(team, "produce test%orders m", false, "can raise it")
+	for words, want := range map[string]string{
+		"consume prod%orders":             "--namespace test",
+		"namespace limit test --topics 9": "administrator of the cluster",
+	} {
+		if ok, text := g.as(team, words); ok || !strings.Contains(text, want) || strings.Contains(text, "raise") {
+			t.Errorf("%s: %s", words, text)
+		}
+	}
+	g.expect(g.admin, "topic delete nothing", false, ": list the existing ones")
+}

@@ -100,8 +100,7 @@ func (c *Connection) Explain(err error) error {
 		return fmt.Errorf("%w: set both %s and %s, or both keys in the context", signing.ErrIncomplete,
 			AccessKeyVariable, SecretKeyVariable)
 	case errors.Is(err, auth.ErrConfined): // the remedies below would end the confinement
-		return fmt.Errorf("%w Select that namespace with --namespace. If you have, the user's role there is too low: "+
-			"an administrator can raise it with 'goddard user confine'", err)
+		return fmt.Errorf("%w %s", err, confinedRemedy(err))
 	case errors.Is(err, protocol.ErrNeedsAdmin):
 		return fmt.Errorf("%w An administrator can give it with 'goddard user update --role admin'", err)
 	case errors.Is(err, protocol.ErrNoRight) && strings.Contains(err.Error(), "Group:"+protocol.GroupTools):
@@ -117,6 +116,8 @@ func (c *Connection) Explain(err error) error {
 		return fmt.Errorf("%w: set enablePropertyFilter=true on the broker", err)
 	case errors.Is(err, protocol.ErrDelayTooLong):
 		return fmt.Errorf("%w: choose an earlier time, or raise timerMaxDelaySec on the broker", err)
+	case noTopic && errors.As(err, new(removalError)):
+		return fmt.Errorf("%w: list the existing ones with 'goddard topic list'", err)
 	case noTopic:
 		return fmt.Errorf("%w: create it with 'goddard topic create', or list the existing ones with 'goddard topic list'", err)
 	case errors.Is(err, groupadmin.ErrNoGroup):

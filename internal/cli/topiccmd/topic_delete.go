@@ -40,15 +40,16 @@ func newTopicDelete() *cobra.Command {
 			var errs []error
 			for _, topic := range topics {
 				if dryRun {
-					errs = append(errs, f.Explain(previewTopicDelete(cmd, a, &f, topic)))
+					errs = append(errs, f.ExplainRemoval(previewTopicDelete(cmd, a, &f, topic)))
 					continue
 				}
 				if err := confirmTopic(cmd, a, &f, &confirm, topic); err != nil {
-					errs = append(errs, f.Explain(err))
+					errs = append(errs, f.ExplainRemoval(err))
 					continue
 				}
 				brokers, err := topicadmin.DeleteTopic(cmd.Context(), a, f.Target, topic)
-				errs = append(errs, command.ReportDone(cmd, f.Output.Value, "deleted", topic, brokers, ""), f.Explain(err))
+				errs = append(errs, command.ReportDone(cmd, f.Output.Value, "deleted", topic, brokers, ""))
+				errs = append(errs, f.ExplainRemoval(err))
 			}
 			err = errors.Join(errs...)
 			return command.WithRights(err, deleteRights)
