@@ -119,6 +119,8 @@ func (h *hints) aboutField(f match.FieldReport) {
 	}
 	if furtherCondition.MatchString(f.Value) {
 		h.say("%q was read as one value. For several fields, repeat --field, or field= in the URL.", f.Value)
+	} else if hasEscape.MatchString(f.Value) && !strings.HasPrefix(f.Value, `"`) {
+		h.say("The escapes in %s were compared literally. Put the value in double quotes to decode them.", f.Value)
 	} else if !strings.HasPrefix(f.Value, `"`) {
 		h.aboutValue(f.Value)
 	}
@@ -126,6 +128,7 @@ func (h *hints) aboutField(f match.FieldReport) {
 
 var (
 	inQuotes    = regexp.MustCompile("^['‘“`].*['’”`]$")
+	hasEscape   = regexp.MustCompile(`\\(?:u[[:xdigit:]]{4}|["\\/bfnrt])`)
 	hasWildcard = regexp.MustCompile(`^[*%].|.\*|\D%$`)
 )
 

@@ -61,6 +61,8 @@ func TestHints(t *testing.T) {
 			{byFields(`order.id="1"`), "or quotes"},
 			{byFields("order=1"), "leads to an object"},
 			{byFields("name='c5'"), "without them"},
+			{byFields(`name=\u00635`), "in double quotes"},
+			{byFields(`name="\u00635"`), ""},
 			{byFields("name=c*"), "no wildcards"},
 			{byFields("name=c5 AND order.id=1"), "as one value"},
 			{Query{Conditions: match.Conditions{Fields: []string{"name=c5"}, Tags: "x"}}, "no body was compared"},
