@@ -31,6 +31,15 @@ func (o *operation) decode(w http.ResponseWriter, r *http.Request, now time.Time
 	if err != nil {
 		return nil, err
 	}
+	if o.strict {
+		known := queryNames(o.in)
+		for name := range values {
+			if !slices.Contains(known, name) {
+				return nil, invalid("unknown parameter %q: want one of %s",
+					audit.Shortened(name, 100), strings.Join(known, ", "))
+			}
+		}
+	}
 	times := map[string]time.Time{}
 	for _, f := range parametersOf(o.in) {
 		name, field := nameOf(f), in.Elem().FieldByIndex(f.Index)
@@ -70,6 +79,15 @@ func (o *operation) decode(w http.ResponseWriter, r *http.Request, now time.Time
 		return nil, invalid("%s: %v", "since, until", err)
 	}
 	return in.Interface(), nil
+}
+
+// queryNames returns the names of the parameters in a struct, and of those that every operation accepts.
+func queryNames(t reflect.Type) []string {
+	var names []string
+	for _, f := range parametersOf(t) {
+		names = append(names, nameOf(f))
+	}
+	return append(names, "cluster", "namespace")
 }
 
 // parametersOf returns the fields of a struct that are parameters.

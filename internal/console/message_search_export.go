@@ -5,8 +5,10 @@ package console
 
 import (
 	"context"
+	"maps"
 	"net/http"
 	"net/url"
+	"reflect"
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
@@ -25,12 +27,13 @@ type scanExportQuery struct {
 // ExportURL returns the address that exports the results of the search on this page.
 func (v view) ExportURL() *url.URL {
 	query := v.URL.Query()
-	query.Del("limit")
-	query.Del("cursor")
+	known := queryNames(reflect.TypeFor[scanConditions]())
+	maps.DeleteFunc(query, func(name string, _ []string) bool { return !slices.Contains(known, name) })
 	return &url.URL{Path: apiPath + "/messages/export", RawQuery: query.Encode()}
 }
 
 // exportMatches writes all matches of a search, and then a record for each part that could not be searched.
+// Without a match, it also writes a record for each hint.
 func exportMatches(ctx context.Context, c *call, in *scanExportQuery) (*download, error) {
 	select {
 	case c.exports <- struct{}{}:
@@ -51,19 +54,28 @@ func exportMatches(ctx context.Context, c *call, in *scanExportQuery) (*download
 	if err != nil {
 		return nil, err
 	}
-	columns := append(slices.Clone(exportColumns), "notSearched")
+	columns := append(slices.Clone(exportColumns), "notSearched", "hint")
 	return in.download("messages-"+in.Topic, columns, func(ctx context.Context, put exportFunc) error {
 		err := search.Run(ctx, c.admin, c.target, func(m *messageadmin.Stored) error {
 			e := exportOf(m)
-			return put(e, append(e.row(), ""))
+			return put(e, append(e.row(), "", ""))
 		})
 		if err != nil {
 			return err
 		}
 		for _, gap := range search.Report().Gaps {
 			text := gap.Text(c.say)
-			row := append(make([]string, len(exportColumns)), text)
+			row := append(make([]string, len(exportColumns)), text, "")
 			if err := put(map[string]string{"notSearched": text}, row); err != nil {
+				return err
+			}
+		}
+		if search.Report().Matches > 0 {
+			return nil
+		}
+		for _, text := range search.Hints(c.say) {
+			row := append(make([]string, len(exportColumns)), "", text)
+			if err := put(map[string]string{"hint": text}, row); err != nil {
 				return err
 			}
 		}

@@ -30,6 +30,15 @@ func TestExportOfSearchResults(t *testing.T) {
 			t.Errorf("%s: %d %s", query, status, text)
 		}
 	}
+	if status, text := r.call("GET", path+"&feild=a=1", nil, nil); status != 400 || !strings.Contains(text, "feild") {
+		t.Errorf("an unknown parameter: %d %s", status, text)
+	}
+	for _, format := range []string{"jsonl", "csv"} {
+		_, text := r.call("GET", "/messages/export?topic=orders&field=a=1&format="+format, nil, nil)
+		if !strings.Contains(text, "hint") || !strings.Contains(text, "No searched message has") {
+			t.Errorf("a mistyped path in %s: %s", format, text)
+		}
+	}
 	r.cluster.Brokers[1].Stop()
 	eventually(t, "the file names the stopped broker", func() bool {
 		status, text := r.call("GET", path, nil, nil)

@@ -34,6 +34,7 @@ type operation struct {
 	partly       bool     // the result lacks the data of brokers that do not respond
 	frequent     bool     // programs use it all the time, so the audit log has only one entry a minute for each of them
 	readOnly     bool     // it changes nothing, although its method is not GET
+	strict       bool     // it refuses unknown parameters in the query
 	maxBody      int64    // largest body of a request, bytes
 	memory       int      // bytes that are reserved for messages before it runs
 	media        []string // media types of the result if it is a file
@@ -85,6 +86,12 @@ func (o *operation) withMessage() *operation {
 // file sets the media types of the result, which is a file.
 func (o *operation) file(media ...string) *operation {
 	o.media = media
+	return o
+}
+
+// strictly marks an operation that refuses unknown parameters. Released operations must go on ignoring them.
+func (o *operation) strictly() *operation {
+	o.strict = true
 	return o
 }
 

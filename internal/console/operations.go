@@ -33,7 +33,7 @@ func operations() []*operation {
 		operate("GET /messages/search", viewer, "search a topic by content", scanMessages).
 			shownBy("scan").fromBrokers(),
 		operate("GET /messages/export", viewer, "download the results of a search by content", exportMatches).
-			file(kindJSONL, kindCSV).fromBrokers(),
+			file(kindJSONL, kindCSV).fromBrokers().strictly(),
 		operate("GET /messages/{topic}/{place}", viewer, "show a message", showMessage).
 			reads().shownBy("message").fromBrokers(),
 		operate("GET /messages/{topic}/{place}/body", viewer, "download the body of a message", downloadBody).
