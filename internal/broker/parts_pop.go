@@ -89,9 +89,11 @@ func (b *Broker) newPopTraces() *poptrace.Recorder {
 	return r
 }
 
-// countPopCopy adds a message that a group has not acknowledged to the statistics.
-func (b *Broker) countPopCopy(group, topic string, m *store.Message) {
-	b.stats.SendBack(group, topic)
+// countPopCopy adds a copy in a retry or dead-letter topic of a POP group to the statistics.
+func (b *Broker) countPopCopy(group, topic string, m *store.Message, failed bool) {
+	if failed {
+		b.stats.SendBack(group, topic)
+	}
 	b.stats.Delay(m.Topic, m.QueueID, 1, produce.RecordSize(m))
 	if protocol.IsDeadLetterTopic(m.Topic) {
 		b.metrics.DeadLetters.Inc()

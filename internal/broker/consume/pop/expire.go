@@ -243,7 +243,7 @@ func (c *copying) Appended(a *store.Appended) {
 		return
 	}
 	topic, _ := protocol.SplitPopRetryTopic(c.queue.base(), c.queue.topic)
-	c.s.d.Copied(c.queue.base(), topic, &c.message)
+	c.s.d.Copied(c.queue.base(), topic, &c.message, !c.uncounted || protocol.IsDeadLetterTopic(c.message.Topic))
 	c.s.traceEnd(Expired, c.queue.key, c.lease)
 }
 

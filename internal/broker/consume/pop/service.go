@@ -56,7 +56,8 @@ type Deps struct {
 	// Delivered counts the messages that a group has popped. It must not block.
 	Delivered func(group, topic string, messages, bytes int)
 	// Copied counts a message that was copied to a retry or dead-letter topic. It must not block.
-	Copied func(group, topic string, m *store.Message)
+	// failed is false if the copy is neither a further attempt nor a dead letter, as for a forwarded message.
+	Copied func(group, topic string, m *store.Message, failed bool)
 	// Trace receives the trace events of topics that have the attribute trace=true. It must not block.
 	Trace func(Event)
 }
