@@ -58,12 +58,12 @@ func DrainLane(ctx context.Context, a *admin.Conn, t admin.Target, lane string) 
 		if reason == "" || err != nil {
 			return err
 		}
-		if reason != last {
+		if reason != last && ctx.Err() == nil {
 			a.Notice("lane %s takes no new messages, and is deleted when it has finished: %s", lane, reason)
 			last = reason
 		}
 	}
-	return fmt.Errorf("lane %s takes no new messages, but has not finished: repeat the command: %w", lane, ctx.Err())
+	return fmt.Errorf("lane %s takes no new messages, but has not finished: repeat the command", lane)
 }
 
 func rollBackLane(ctx context.Context, a *admin.Conn, t admin.Target, lane string) error {
@@ -99,8 +99,17 @@ func whyNotDrained(ctx context.Context, a *admin.Conn, t admin.Target, lane stri
 		case l.Takes != protocol.LaneDefinition{}.Takes():
 			return "", fmt.Errorf("lane %s is not deleted, because it takes %s at %s now", lane, l.Takes, l.Broker)
 		case l.Unfinished || l.Undeletable != "":
-			return l.Broker + ": " + cmp.Or(l.Keeps, "it has messages or retries, so keep its members running"), nil
+			return l.Broker + ": " + cmp.Or(l.Keeps, drainAdvice(ctx, a, t, lane)), nil
 		}
 	}
 	return "", nil
+}
+
+// drainAdvice returns what an operator has to do so that a lane finishes its messages.
+func drainAdvice(ctx context.Context, a *admin.Conn, t admin.Target, lane string) string {
+	if members, err := ReadMembers(ctx, a, t, lane); err == nil && len(members.Clients) == 0 {
+		return "it has messages or retries, but no member is connected: " +
+			"start one, or leave out --drain to hand them to the base"
+	}
+	return "it has messages or retries, so keep its members running"
 }

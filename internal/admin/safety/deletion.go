@@ -29,8 +29,13 @@ func GroupDeletion(ctx context.Context, a *admin.Conn, t admin.Target, group str
 	if members == 0 && behind == 0 {
 		return nil, err
 	}
-	return Warnings{{InUse, say("group %s has %s connected and %s to consume", group,
-		counted(members, say("1 member"), say("%d members", members)), counted(behind, say("1 message"), say("%d messages", behind)))}}, nil
+	warnings := Warnings{{InUse, say("group %s has %s connected and %s to consume", group,
+		counted(members, say("1 member"), say("%d members", members)), counted(behind, say("1 message"), say("%d messages", behind)))}}
+	if configs, err := groupadmin.Group(ctx, a, t, group); err == nil && configs.LaneOf() != "" {
+		warnings = append(warnings, Warning{InUse,
+			say("the unfinished messages of lane %s go to its base group %s", group, configs.LaneOf())})
+	}
+	return warnings, nil
 }
 
 // GroupUse returns the number of members of a group and of messages that it has to consume.

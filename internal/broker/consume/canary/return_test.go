@@ -5,10 +5,13 @@ package canary_test
 
 import (
 	"context"
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -213,5 +216,31 @@ func TestNothingIsCededBeforeTheUpgradeIsFinished(t *testing.T) {
 		r.reset(base, 0)
 		r.noticed("deleted lanes (canary)")
 		r.gets(base, orders, "")
+	})
+}
+
+func TestDeletionOfALaneIsExplained(t *testing.T) {
+	run(t, func(r *release) {
+		r.startLane("lane.fallback=never")
+		r.gets(lane, orders, "")
+		r.sends(orders, "c1")
+		drain := func() {
+			ctx, cancel := context.WithTimeout(r.Context(), 5*time.Second)
+			defer cancel()
+			err := groupadmin.DrainLane(ctx, r.admin, everywhere, lane)
+			if err == nil || !strings.HasSuffix(err.Error(), "repeat the command") {
+				r.Fatalf("the interrupted drain returns %v", err)
+			}
+		}
+		drain()
+		r.noticed("no member is connected")
+		r.joins(lane, orders)
+		drain()
+		r.noticed("keep its members running")
+		warnings, err := safety.GroupDeletion(r.Context(), r.admin, everywhere, lane)
+		r.must(err)
+		if got := fmt.Sprint(warnings); !strings.Contains(got, "go to its base group "+base) {
+			r.Errorf("the warnings are %s", got)
+		}
 	})
 }
