@@ -255,5 +255,6 @@ func (b *Broker) timerHandler() *clients.TimerHandler {
 func (b *Broker) newTopicHandler() *admin.TopicHandler {
 	return &admin.TopicHandler{Config: b.cfg, Topics: b.topics, State: b.state, Role: b.role, Sharing: b.sharing, Registrar: b.registrar,
 		DeletesLater: func(topic string) bool { return b.canary.DeletesLater(topic) },
+		Limits:       b.limits,
 		Resends:      b.resendHandler()}
 }

@@ -28,6 +28,8 @@ func TestNamespaceLimitsBindAConfinedUser(t *testing.T) {
 	g.expect(team, "topic create test%mine -q 2", true, "")
 	g.expect(team, "topic update test%mine --retention 3650d", false, "the limit is 7d")
 	g.expect(team, "topic create test%huge -q 1024", false, "1026 queues")
+	g.expect(g.admin, "topic expand test%mine -q 5 --dry-run", false, "there would be 5 queues")
+	g.expect(g.admin, "topic expand test%mine -q 4 --dry-run", true, "would be expanded")
 	g.expect(team, "namespace list --namespace test -o json", true, `"used":{"queues":2,"retentionHours":0,"topics":1}`)
 	g.expect(g.admin, "audit", true, "limit namespace")
 }

@@ -11,6 +11,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 func TestNamespaceLimitsHoldOnEveryPath(t *testing.T) {
@@ -71,4 +75,43 @@ func TestBackupAndMirrorKeepNamespaceLimits(t *testing.T) {
 	restored.awaitOutput(false, "the limit is 77", "topic", "create", "test%orders", "-q", "78")
 	restored.awaitOutput(true, "", "namespace", "limit", "test", "--queues", "0")
 	restored.awaitOutput(true, "", "topic", "create", "test%orders", "-q", "78")
+}
+
+func TestMastersCannotExceedAQueueLimitTogether(t *testing.T) {
+	t.Parallel()
+	const refusal = "there would be 10 queues"
+	c := newCluster(t, 3, setup{groups: 2, set: []string{"enableNamespaces=true"}})
+	c.startAll()
+	c.awaitSharing(c.servers, "broker-a", "broker-b")
+	c.admin("namespace limit test --queues 9")
+	c.admin("topic create test%orders -q 2")
+	nameServer := c.clients().nameServer
+	for _, words := range []string{"topic expand test%orders -q 5 --dry-run", "topic expand test%orders -q 5"} {
+		r := run(t, "", append(strings.Fields(words), "-n", nameServer)...)
+		if r.code == 0 || !strings.Contains(r.err, refusal) {
+			t.Fatalf("%s: %+v", words, r)
+		}
+	}
+	if got := c.admin("namespace list -o json"); !strings.Contains(got, `"used":{"queues":4,`) {
+		t.Fatalf("after the refusals: %s", got)
+	}
+	c.admin("topic expand test%orders -q 3")
+
+	a, err := admin.New(admin.Config{NameServers: strings.Split(nameServer, ";")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = a.Close() }()
+	masters, err := a.Masters(t.Context(), admin.Target{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	larger := protocol.NewTopicConfig("test%orders")
+	larger.ReadQueueNums, larger.WriteQueueNums = 5, 5
+	done, err := admin.Change("add queues", masters, func(b admin.Broker) error {
+		return topicadmin.SetTopicAt(t.Context(), a, &b, larger)
+	})
+	if len(done) != 1 || err == nil || !strings.Contains(err.Error(), refusal) {
+		t.Errorf("changed at %v, want one master and a refusal: %v", done, err)
+	}
 }

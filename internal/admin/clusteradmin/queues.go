@@ -92,6 +92,9 @@ func Expand(ctx context.Context, a *admin.Conn, topic string, changes []topicadm
 	if len(changes) == 0 {
 		return nil, nil
 	}
+	if err := CheckQueueLimit(ctx, a, topic, changes); err != nil {
+		return nil, err
+	}
 	cluster := admin.Target{Cluster: changes[0].Broker.Cluster}
 	readers, err := readersOf(ctx, a, cluster, topic)
 	if err != nil {

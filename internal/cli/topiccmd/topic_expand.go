@@ -63,6 +63,9 @@ func newTopicExpand() *cobra.Command {
 			}
 			warnings.Notify(a)
 			if f.dryRun {
+				if err := clusteradmin.CheckQueueLimit(cmd.Context(), a, args[0], changes); err != nil {
+					return f.Explain(err)
+				}
 				return f.report(cmd, "would be expanded", args[0], changes)
 			}
 			if _, err := clusteradmin.Expand(cmd.Context(), a, args[0], changes); err != nil {

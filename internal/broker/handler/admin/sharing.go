@@ -68,6 +68,8 @@ type scoped struct {
 	// execute makes the change at this broker only.
 	execute func() (*remoting.Command, error)
 	timeout time.Duration // of decide; 0: decideTimeout
+	// contended is true if the change needs a decision even if it is only for this broker. await must then be set.
+	contended bool
 }
 
 // errApplying is the response while a broker does not have a decided change yet.
@@ -105,8 +107,43 @@ func (s *Sharing) serve(x *remoting.Exchange, change scoped) (*remoting.Command,
 		}
 	case scope.Groups != "":
 		return s.decide(&scope, change)
+	case change.contended:
+		decided, err := s.decideOwn(change)
+		if err != nil {
+			return nil, err
+		}
+		if decided {
+			return handler.OK, nil
+		}
 	}
 	return change.execute()
+}
+
+// decideOwnTimeout leaves time to make the change without the controllers before a tool gives up.
+const decideOwnTimeout = 2 * time.Second
+
+// decideOwn has a change decided for this broker group, and blocks until this broker has applied it. It returns false
+// and no error if the controllers cannot decide it.
+func (s *Sharing) decideOwn(change scoped) (decided bool, err error) {
+	deciding, cancel := context.WithTimeout(s.Running(), decideOwnTimeout)
+	defer cancel()
+	s.Master.Report(deciding) // The decision must build on what this broker has.
+	d, err := change.decide(deciding, []string{s.Group}, false)
+	switch {
+	case errors.Is(err, metasync.ErrLocal), errors.Is(err, metadata.ErrUnavailable), errors.Is(err, metadata.ErrInvalid):
+		return false, nil
+	case err != nil:
+		return false, err
+	}
+	applying, stop := context.WithTimeout(s.Running(), awaitTimeout)
+	defer stop()
+	switch err := change.await(applying, d.Position); {
+	case errors.Is(err, metasync.ErrRemoved), errors.Is(err, metasync.ErrOverruled):
+		return true, protocol.Errorf(protocol.SystemError, "%v", err)
+	case err != nil:
+		return true, errApplying
+	}
+	return true, nil
 }
 
 func (s *Sharing) decide(scope *protocol.Scope, change scoped) (*remoting.Command, error) {

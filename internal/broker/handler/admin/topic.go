@@ -11,12 +11,15 @@ package admin
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/broker/handler"
+	"github.com/goddard-mq/goddard/internal/broker/replica/metasync"
 	"github.com/goddard-mq/goddard/internal/broker/replica/registration"
 	"github.com/goddard-mq/goddard/internal/broker/replica/role"
 	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/table/namespacelimit"
 	"github.com/goddard-mq/goddard/internal/broker/table/nametable"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
@@ -35,6 +38,7 @@ type TopicHandler struct {
 	Topics *topic.Table
 	State  *state.State
 	Role   *role.Role
+	Limits *namespacelimit.Limiter
 
 	Sharing   *Sharing
 	Resends   *ResendHandler
@@ -75,13 +79,15 @@ func (h *TopicHandler) Update(x *remoting.Exchange) (*remoting.Command, error) {
 		}
 		return h.Topics.Preview(before, c, changes)
 	}
-	return h.Sharing.serve(x, h.Sharing.define(metadata.Topics, c.TopicName, editTopic(c.TopicName, preview), func() error {
+	change := h.Sharing.define(metadata.Topics, c.TopicName, editTopic(c.TopicName, preview), func() error {
 		if req.New {
 			return h.createLocally(c, changes)
 		}
 		_, err := h.Topics.Update(c, changes)
 		return err
-	}))
+	})
+	change.contended = h.Limits.NeedsDecision(c)
+	return h.Sharing.serve(x, change)
 }
 
 // createLocally creates a topic at this broker, without a decision of the controllers.
@@ -117,7 +123,45 @@ func (h *TopicHandler) UpdateList(x *remoting.Exchange) (*remoting.Command, erro
 			return nil, err
 		}
 	}
-	return h.Sharing.reported(h.Topics.UpdateList(req.TopicConfigList))
+	local, err := h.decideList(req.TopicConfigList)
+	if err != nil {
+		return nil, err
+	}
+	return h.Sharing.reported(h.Topics.UpdateList(local))
+}
+
+// decideList has a list of topics decided if the limits of a namespace require that. It returns the topics that the
+// caller still has to change.
+func (h *TopicHandler) decideList(list []*protocol.TopicConfig) (local []*protocol.TopicConfig, err error) {
+	if !slices.ContainsFunc(list, h.Limits.NeedsDecision) {
+		return list, nil
+	}
+	master := h.Sharing.Master
+	var edits []metasync.Edit
+	for _, c := range list {
+		if !master.Shares(metadata.Topics, c.TopicName) {
+			local = append(local, c)
+			continue
+		}
+		edits = append(edits, metasync.Edit{
+			Kind:   metadata.Topics,
+			Name:   c.TopicName,
+			Groups: []string{h.Sharing.Group},
+			Settings: editTopic(c.TopicName, func(before *protocol.TopicConfig) (*protocol.TopicConfig, error) {
+				return h.Topics.Preview(before, c, c.Attributes)
+			}),
+		})
+	}
+	decided, err := h.Sharing.decideOwn(scoped{
+		decide: func(ctx context.Context, _ []string, _ bool) (metasync.Decision, error) {
+			return master.Define(ctx, edits, nil)
+		},
+		await: func(ctx context.Context, p metadata.Position) error { return master.AwaitEdits(ctx, p, edits) },
+	})
+	if !decided {
+		return list, err
+	}
+	return local, err
 }
 
 // check returns an error for names that administrators cannot use.

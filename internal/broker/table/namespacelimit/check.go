@@ -131,3 +131,13 @@ func (l *Limiter) Admit(ops []metadata.Op) (more []metadata.Op, err error) {
 	_, err = l.Check(planned...)
 	return more, err
 }
+
+// NeedsDecision reports whether new settings of a topic at this broker use up room that other masters may use too.
+func (l *Limiter) NeedsDecision(c *protocol.TopicConfig) bool {
+	limits := l.limitsOf(namespace.OfName(c.TopicName))
+	if (limits.Topics == 0 && limits.Queues == 0) || !l.shared() || !counts(c.TopicName) {
+		return false
+	}
+	before := l.Topics.Get(c.TopicName)
+	return before == nil || queuesOf(c) > queuesOf(&before.TopicConfig)
+}

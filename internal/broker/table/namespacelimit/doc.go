@@ -10,7 +10,8 @@
 //   - A master changes its own table, and calls Limiter.Check with the lock of the table held. Other masters count the
 //     change once it has been reported to the controllers.
 //   - The controllers decide a change for several masters. Limiter.Admit makes that decision also rewrite the entry with
-//     the limits. So two concurrent decisions conflict, and the later one is checked again.
+//     the limits. So two concurrent decisions conflict, and the later one is checked again. A request to one master
+//     also goes this way if it adds topics or queues (Limiter.NeedsDecision), unless the controllers do not answer.
 //
 // Without shared metadata, each broker counts only its own topics.
 package namespacelimit
