@@ -372,8 +372,9 @@ func (s *Scheduler) restore(ctx context.Context, e store.QueueEntry, record []by
 	// If the broker was down for long, or the clock was changed, or the message was postponed or added again after a crash, its cancellation
 	// may be in another slot. A message from before the start may have been rolled already: hasCopy knows only what was added since.
 	elsewhere := due && e.TagsCode != SlotOf(t.due, s.cfg.Precision) && (e.TagsCode <= 0 || e.PhysicalOffset < s.recovered || t.moved)
-	if elsewhere || s.mayBeRolled(&t, &r) {
-		if err := s.checkCopies(ctx, &t, due); errors.Is(err, ErrCancelled) {
+	misplaced := due && (e.TagsCode == rolled || s.hasUnread())
+	if elsewhere || misplaced || s.mayBeRolled(&t, &r) {
+		if err := s.checkCopies(ctx, &t, due, misplaced); errors.Is(err, ErrCancelled) {
 			return skipCancelled(&t, &r)
 		} else if err != nil {
 			return store.Message{}, err
@@ -406,9 +407,15 @@ func (s *Scheduler) mayBeRolled(t *timed, r *message.Record) bool {
 }
 
 // checkCopies searches the other records of a message. It returns redelivery.ErrNothing if the message was rolled, and ErrCancelled if it
-// is due and cancelled.
-func (s *Scheduler) checkCopies(ctx context.Context, t *timed, due bool) error {
+// is due and cancelled. misplaced is true if a failed read may have put the message or its cancellation into any slot.
+func (s *Scheduler) checkCopies(ctx context.Context, t *timed, due, misplaced bool) error {
 	copies, err := s.find(ctx, protocol.RecallHandle{Topic: string(t.topic), DeliverAt: t.slot + 1, ID: string(t.unique)}, true)
+	switch {
+	case due && s.isCancelled(t.id()): // find skips a slot that was loaded after the caller's check.
+		return ErrCancelled
+	case misplaced && errors.Is(err, ErrNotFound):
+		err = s.searchCancellation(ctx, t.id())
+	}
 	switch {
 	case errors.Is(err, ErrCancelled) && !due:
 	case errors.Is(err, ErrCancelled):

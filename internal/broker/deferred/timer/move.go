@@ -134,7 +134,7 @@ func (s *Scheduler) copyOf(ctx context.Context, j *relocate.Job, e *Entry) (m st
 		}
 		return m, redelivery.ErrNothing
 	case s.mayBeRolled(&t, &r):
-		if err := s.checkCopies(ctx, &t, false); err != nil {
+		if err := s.checkCopies(ctx, &t, false, false); err != nil {
 			return m, err
 		}
 	}

@@ -83,6 +83,7 @@ type Scheduler struct {
 	startSlot int64                                      // ms; later slots have no messages that were overdue at the start. Set by Run
 	before    func(context.Context) redelivery.Delivered // by the last master, if this broker was a slave
 	deliverer *redelivery.Deliverer                      // set by Run
+	search    cancelSearch
 
 	wake    chan struct{}              // holds one element after the queue changed
 	turns   chan func(context.Context) // are run between two deliveries
@@ -103,6 +104,7 @@ type Scheduler struct {
 	batchFrom  int64            // physical offset from which on the log has the messages of the last batch
 	copies     map[copyID]int64 // physical offsets of rolled records from before the start: earlier copies of them are dropped
 	rolling    rolling
+	unreadEnd  int64 // ms; the end of the last slot with a record that was unreadable when it was added
 
 	slots        map[int64]*slotState
 	beforeStart  slotState // what was delivered ahead before the start; forgetSlotsLocked clears it
@@ -131,6 +133,7 @@ func New(cfg Config) *Scheduler {
 	cfg.Precision = cmp.Or(cfg.Precision, 1000)
 	s := &Scheduler{cfg: cfg, wake: make(chan struct{}, 1), changed: make(chan struct{}, 1), cancelled: map[id]*cancellation{}, copies: map[copyID]int64{}}
 	s.turns = make(chan func(context.Context))
+	s.search.found = map[id]int64{}
 	s.progressed.L = &s.mu
 	s.follower = redelivery.NewFollower(redelivery.FollowerConfig{
 		Queue: wheelQueue, Position: (*position)(s), Logger: cfg.Logger, Handle: s.add,

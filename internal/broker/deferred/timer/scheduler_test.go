@@ -187,6 +187,7 @@ type faults struct {
 	unreadable sync.Map    // by physical offset
 	refused    sync.Map    // by body
 	noScans    atomic.Bool // EachRecord fails
+	slow       atomic.Bool // ReadProperties takes some time, and Query takes longer
 }
 
 func (f *faults) clear() {
@@ -206,6 +207,9 @@ var errUnreadable = errors.New("too many open files")
 
 func (s *faultyStore) ReadProperties(buffer []byte, physical int64, r *message.Record) ([]byte, error) {
 	s.reads.Add(1)
+	if s.slow.Load() {
+		time.Sleep(time.Millisecond)
+	}
 	if _, ok := s.unreadable.Load(physical); ok {
 		return buffer, errUnreadable
 	}
