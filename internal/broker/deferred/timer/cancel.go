@@ -121,7 +121,7 @@ func (s *Scheduler) CancelByKey(ctx context.Context, topic, key string, due int6
 }
 
 func (s *Scheduler) cancel(ctx context.Context, h protocol.RecallHandle, group string, by store.Message) (a store.Appended, err error) {
-	copies, err := s.find(ctx, h, false)
+	copies, err := s.findToCancel(ctx, h)
 	if err != nil {
 		return a, err
 	}
@@ -233,6 +233,27 @@ func (s *Scheduler) find(ctx context.Context, h protocol.RecallHandle, deliverin
 	return copies, err
 }
 
+// findAttempts is how often findToCancel searches.
+const findAttempts = 4
+
+// findToCancel is like find, but returns ErrNotFound only if that is certain, because a recall then reports success. A
+// search of the Index can miss a message if the Index is cleared or the message is rolled meanwhile.
+func (s *Scheduler) findToCancel(ctx context.Context, h protocol.RecallHandle) ([]storedCopy, error) {
+	for range findAttempts {
+		s.mu.Lock()
+		resets, rolls := s.resets, s.rolling
+		s.mu.Unlock()
+		copies, err := s.find(ctx, h, false)
+		s.mu.Lock()
+		changed := resets != s.resets || rolls != s.rolling
+		s.mu.Unlock()
+		if !changed || !errors.Is(err, ErrNotFound) {
+			return copies, err
+		}
+	}
+	return nil, errors.New("the index of timed messages is changing: try again")
+}
+
 // withID returns the records that the key index has for an id, the newest one last. allFrom is store.QueryResult.AllFrom.
 func (s *Scheduler) withID(ctx context.Context, id string) (allFrom int64, records []message.Record, err error) {
 	found, err := s.store.Query(ctx, wheelQueue.Topic, id, maxCopies, 0, math.MaxInt64)
@@ -259,7 +280,7 @@ func (s *Scheduler) eachUntil(ctx context.Context, h protocol.RecallHandle, deli
 	last, hash := SlotOf(h.DeliverAt, s.cfg.Precision), message.HashString([]byte(h.Topic))
 	end := last
 	if !delivering {
-		end = max(first, last)
+		end = max(first, last, s.index.lastLateSlot()) // An unread record may be in a slot after its due time.
 	}
 	for slot, ok := s.index.Next(first); ok && slot <= end; slot, ok = s.index.Next(slot + s.cfg.Precision) {
 		entries, err := s.index.Entries(slot)
@@ -267,7 +288,8 @@ func (s *Scheduler) eachUntil(ctx context.Context, h protocol.RecallHandle, deli
 			return err
 		}
 		for _, e := range entries {
-			if e.Physical >= before || e.TopicHash != hash || delivering && !e.Delete || e.Slot != last && !e.Roll && e.Slot != first {
+			mayMatch := isUnread(&e) || (e.TopicHash == hash && (e.Slot == last || e.Roll || e.Slot == first))
+			if e.Physical >= before || !mayMatch || (delivering && !e.Delete) {
 				continue
 			}
 			var r message.Record // f may keep it

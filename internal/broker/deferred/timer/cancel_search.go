@@ -70,6 +70,9 @@ func (s *Scheduler) searchBatch() error {
 	return nil
 }
 
+// isUnread reports whether the record of an entry was unreadable when it was added, so that its topic is unknown.
+func isUnread(e *Entry) bool { return e.Roll && e.TopicHash == 0 }
+
 // hasUnread reports whether the Index may still hold a record that was unreadable when it was added.
 func (s *Scheduler) hasUnread() bool {
 	s.mu.Lock()

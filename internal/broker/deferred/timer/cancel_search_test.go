@@ -5,6 +5,7 @@ package timer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"testing/synctest"
@@ -68,5 +69,27 @@ func TestCancellationOutlastsFailedReadsWhileTheIndexIsBuilt(t *testing.T) {
 				})
 			}
 		}
+	}
+}
+
+// Cancel must not return ErrNotFound here, because a client takes that for success.
+func TestCancellationOfAMessageThatWasUnreadableWhenAdded(t *testing.T) {
+	t.Parallel()
+	for _, delay := range []time.Duration{unreadableWait / 2, 2 * unreadableWait} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newBench(t, func(b *bench) { b.noIndex = true })
+			defer func() { b.stop() }()
+			b.faults.unreadable.Store(int64(0), true)
+			h := b.send("cancelled", b.now().Add(delay))
+			b.send("other", b.now().Add(delay))
+			if err := b.cancelMessage(h); !errors.Is(err, errUnreadable) {
+				t.Errorf("while the message is unreadable, the error is %v", err)
+			}
+			b.faults.clear()
+			b.restart(b.disk)
+			must(t, b.cancelMessage(h))
+			time.Sleep(time.Minute)
+			b.want("other")
+		})
 	}
 }

@@ -173,7 +173,7 @@ func (s *Scheduler) postpone(e Entry, until time.Time) error {
 	if err := s.index.AddPostponed(&e); err != nil {
 		return err
 	}
-	if e.TopicHash == 0 { // The record was unreadable when it was added.
+	if isUnread(&e) {
 		s.unreadEnd = max(s.unreadEnd, e.Slot+s.cfg.Precision)
 	}
 	s.pushLocked(e, e.Due)

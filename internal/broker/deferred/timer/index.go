@@ -150,6 +150,13 @@ func (x *Index) markLate(slot, physical int64) {
 	x.check.Mark.LateUntil = max(x.check.Mark.LateUntil, slot)
 }
 
+// lastLateSlot returns the last slot that may have a late or postponed message.
+func (x *Index) lastLateSlot() int64 {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.check.Mark.LateUntil
+}
+
 // firstLateLocked returns the physical offset of the first message whose due time does not say whether it is delivered, or math.MaxInt64.
 func (x *Index) firstLateLocked() int64 {
 	first := int64(math.MaxInt64)

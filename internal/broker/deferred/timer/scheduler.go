@@ -104,6 +104,7 @@ type Scheduler struct {
 	batchFrom  int64            // physical offset from which on the log has the messages of the last batch
 	copies     map[copyID]int64 // physical offsets of rolled records from before the start: earlier copies of them are dropped
 	rolling    rolling
+	resets     int   // counts the calls of resetLocked
 	unreadEnd  int64 // ms; the end of the last slot with a record that was unreadable when it was added
 
 	slots        map[int64]*slotState
@@ -165,6 +166,7 @@ func (s *Scheduler) Open(st Store, resume *Progress, before func(context.Context
 
 // resetLocked continues at the saved state of the index, with no slot in memory.
 func (s *Scheduler) resetLocked() {
+	s.resets++
 	s.state, s.recovered = s.index.State(), s.store.LogEnd()
 	if s.state.Due < s.state.ReadTime { // nothing in the slot is delivered
 		s.state.Due, s.state.Position = s.state.ReadTime, noUnit
