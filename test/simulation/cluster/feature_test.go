@@ -42,9 +42,6 @@ type feature struct {
 	disaster func(*world, *rand.Rand)
 	// check runs at the end, when producers have stopped and all messages are consumed.
 	check func(*world)
-
-	// avoids names a feature that a seed does not choose together with this one.
-	avoids string
 }
 
 var features = map[string]*feature{}
@@ -120,7 +117,7 @@ func newPlan(seed uint64, with, without []string, exact bool) (*plan, error) {
 	for _, name := range names {
 		f := features[name]
 		conflicts := slices.ContainsFunc(p.features, func(g *feature) bool {
-			return f.excludes(g) || g.excludes(f) || f.avoids == g.name || g.avoids == f.name
+			return f.excludes(g) || g.excludes(f)
 		})
 		if !exact && !conflicts && f.runsOn(p.shape) && !slices.Contains(without, name) && p.random(name).Float64() < density*f.share {
 			p.add(f)

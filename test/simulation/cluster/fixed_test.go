@@ -24,6 +24,7 @@ var fixedRuns = []struct {
 	{1, "single,restore,tiered,failing-archive"},
 	{1, "single,shared-topic,created-by-use,async-flush,mixed-settings,trace,timed,recreate,resize,reset,power-loss"},
 	{772394004, "single,small-disk"},
+	{8902008, "three-replicas,broadcast,cut,small-disk"},
 	{1, "one-replica,recreate,cut"},
 	{1, "one-group,recover,normal"},
 	{1, "one-group,compacted,lost-disk,power-loss,restore"},

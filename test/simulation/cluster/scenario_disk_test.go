@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
 // expectStatus checks the response to a health check. It needs the feature http.
@@ -142,4 +143,24 @@ func TestFullFollowerHoldsUpNeitherRetentionNorCompaction(t *testing.T) {
 			w.eventually("each key has its last value", w.auditCompacted)
 		})
 	}
+}
+
+// Both followers run out of space while the master has plenty. They must still be able to save the catalog of the
+// tiered topics, or they could never remove a log file, and their controllers could not vote.
+func TestFullFollowersFreeTheirDisks(t *testing.T) {
+	scenario(t, "three-replicas,small-disk", func(w *world) {
+		w.sleep(5 * time.Second)
+		w.serverIn("master").Disk.SetCapacity(-1)
+		w.inject(func() {
+			w.setBrokers("cleanResourceInterval", "30000")
+			w.sleep(25 * time.Second)
+			for _, s := range w.servers() {
+				w.must(vfs.WriteFile(s.Disk, filepath.Join(dataDir, "state-of-16-KiB"), make([]byte, 16<<10)))
+			}
+			w.setBrokers("cleanResourceInterval", "1000")
+			w.awaitHealth()
+		})
+		w.finishProducers()
+		w.eventually("no message is lost", func() error { return w.auditTopic(w.model.topics["bulk"]) })
+	})
 }

@@ -21,7 +21,6 @@ import (
 // that returns continues where it was. Members that have departed cause no lag.
 var _ = register(feature{
 	name: "broadcast", share: 0.2, anywhere: true, configure: serveGRPC, start: startBroadcast, check: checkBroadcast,
-	avoids: "small-disk", // With further traffic, all disks fill up, and the controllers cannot save their state.
 })
 
 var (
@@ -55,9 +54,14 @@ func startBroadcast(w *world, _ *rand.Rand) {
 		c.Attributes["+"+protocol.AttrDeliverTo] = protocol.DeliverToAll
 	}
 
+	classic, grpc := failSome(7), failSome(5)
+	if w.has("small-disk") { // A small disk is cleaned by force, and retry topics are not tiered.
+		classic, grpc = succeed, succeed
+	}
+
 	// For the model, each of two steady members is a group of its own. They begin before the first message and fault.
-	w.pop(w.createGroup(broadcastGroup, t, toAll), failSome(7), pace)
-	w.receiveGRPC(t.addGroup(broadcastGroup), failSome(5))
+	w.pop(w.createGroup(broadcastGroup, t, toAll), classic, pace)
+	w.receiveGRPC(t.addGroup(broadcastGroup), grpc)
 	w.headStart = max(w.headStart, 4*time.Second)
 	begin := time.Now().Add(3 * time.Second)
 	w.produceTo(t, pace, func(ctx context.Context, p *client.Producer, rng *rand.Rand) error {

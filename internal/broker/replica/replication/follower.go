@@ -502,13 +502,16 @@ func (r *receiver) receive() error {
 	if took := time.Since(began); took >= slowAppend {
 		r.gatherUntil = time.Now().Add(took / 8)
 	}
-	if err != nil {
+	if err != nil && !lacksSpace(err) {
 		return r.refuse(size, err)
 	}
 	r.end += int64(size)
 	r.records = append(r.records[:0], r.records[size:]...)
 	if g := r.f.o.Group; g != nil {
 		g.Confirm(min(r.confirmed, r.end))
+	}
+	if err != nil { // The disk is full. The records that were just confirmed may allow retention to free space.
+		return err
 	}
 	if atEnd && len(r.records) > 0 {
 		return r.refuse(0, fmt.Errorf("the record at offset %d extends over the end of the log", r.end))

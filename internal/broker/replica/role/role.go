@@ -244,7 +244,7 @@ func New(d Deps, forStore *store.Deps) (*Role, error) {
 func (r *Role) LogOpened(st *store.Store) error {
 	r.store = st
 	r.replicas.store = st
-	r.slave.options.Log = followerLog{st, st.Copier()}
+	r.slave.options.Log = replication.WithReserve(followerLog{st, st.Copier()}, r.d.FS, r.d.Files.Root)
 	r.slave.follower = replication.NewFollower(r.slave.options)
 	return r.mode.logOpened()
 }

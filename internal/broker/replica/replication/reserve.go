@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package replication
+
+import (
+	"fmt"
+	"syscall"
+
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
+)
+
+const (
+	// The reserve is reservePercent of the disk, but at most maxReserve bytes.
+	reservePercent = 4
+	maxReserve     = 256 << 20
+	// measureBytes is the most that is appended between two measurements of the disk.
+	measureBytes = 1 << 20
+)
+
+// WithReserve returns a Copy that leaves some space free on the disk of the directory dir.
+//
+// A master refuses messages long before its own disk is full, but the disk of a follower may be fuller. A follower
+// that used the last byte might never recover, because it has to save state files before it removes a log file. A
+// controller on the same disk could not vote either.
+func WithReserve(log Copy, fsys vfs.FS, dir string) Copy {
+	return &reservingCopy{Copy: log, fs: fsys, dir: dir}
+}
+
+type reservingCopy struct {
+	Copy
+	fs  vfs.FS
+	dir string
+	// allowed is the number of bytes that may be appended before the next measurement.
+	allowed int64
+}
+
+// AppendReplicated appends the records that fit. If not all of them do, the error wraps syscall.ENOSPC.
+func (c *reservingCopy) AppendReplicated(offset int64, data []byte) (size int, err error) {
+	wanted := int64(len(data))
+	if wanted <= c.allowed {
+		c.allowed -= wanted
+		return c.Copy.AppendReplicated(offset, data)
+	}
+	u, err := c.fs.Usage(c.dir)
+	if err != nil || u.Usable() <= 0 { // The store reports a disk that cannot be measured.
+		return c.Copy.AppendReplicated(offset, data)
+	}
+	reserve := min(u.Usable()/100*reservePercent, maxReserve)
+	room := max(u.Available-reserve, 0)
+	fits := min(wanted, room)
+	c.allowed = min((room-fits)/8, measureBytes) // Queues, indexes and other brokers use the disk too.
+	size, err = c.Copy.AppendReplicated(offset, data[:fits])
+	if err == nil && fits < wanted {
+		err = fmt.Errorf("%w: the last %d KiB of the disk of %s are reserved for state files; free some space",
+			syscall.ENOSPC, reserve>>10, c.dir)
+	}
+	return size, err
+}
