@@ -24,6 +24,8 @@ var fixedRuns = []struct {
 	{1, "single,restore,tiered,failing-archive"},
 	{1, "single,shared-topic,created-by-use,async-flush,mixed-settings,trace,timed,recreate,resize,reset,power-loss"},
 	{772394004, "single,small-disk"},
+	{130, "single,timed,failing-reads,mixed-settings,kill,restart"},
+	{152, "single,timed,failing-reads,mixed-settings,kill,restart"},
 	{8902008, "three-replicas,broadcast,cut,small-disk"},
 	{1, "one-replica,recreate,cut"},
 	{1, "one-group,recover,normal"},

@@ -47,7 +47,7 @@ func (s *Scheduler) searchCancellation(ctx context.Context, of id) error {
 	return nil
 }
 
-// searchBatch reads the next records of the queue, and notes the cancellations among them.
+// searchBatch reads the next records of the queue, and notes the cancellations and rolled records among them.
 func (s *Scheduler) searchBatch() error {
 	c := &s.search
 	entries := s.store.Entries(wheelQueue.Topic, wheelQueue.QueueID, c.next, batchCount)
@@ -61,6 +61,7 @@ func (s *Scheduler) searchBatch() error {
 			if err != nil && !errors.Is(err, errNotTimed) && !errors.Is(err, store.ErrNoMessage) {
 				return fmt.Errorf("search for cancellations at physical offset %d: %w", e.PhysicalOffset, err)
 			}
+			s.noteCopy(&t, e.PhysicalOffset)
 			if t.delete {
 				c.found[t.id()] = c.next
 			}

@@ -136,6 +136,9 @@ func (s *Scheduler) load(ctx context.Context, slot int64) {
 		}
 	}
 	for _, e := range entries {
+		if isUnread(&e) { // It may have been added before the start.
+			s.unreadEnd = max(s.unreadEnd, slot+s.cfg.Precision)
+		}
 		e.Due = s.turn(&e, e.Due)
 		switch {
 		case e.Delete && !e.Roll || keyOf(&e).compare(s.taken) <= 0:
@@ -372,12 +375,15 @@ func (s *Scheduler) restore(ctx context.Context, e store.QueueEntry, record []by
 	// If the broker was down for long, or the clock was changed, or the message was postponed or added again after a crash, its cancellation
 	// may be in another slot. A message from before the start may have been rolled already: hasCopy knows only what was added since.
 	elsewhere := due && e.TagsCode != SlotOf(t.due, s.cfg.Precision) && (e.TagsCode <= 0 || e.PhysicalOffset < s.recovered || t.moved)
-	misplaced := due && (e.TagsCode == rolled || s.hasUnread())
+	misplaced := !t.delete && ((due && e.TagsCode == rolled) || s.hasUnread())
 	if elsewhere || misplaced || s.mayBeRolled(&t, &r) {
 		if err := s.checkCopies(ctx, &t, due, misplaced); errors.Is(err, ErrCancelled) {
 			return skipCancelled(&t, &r)
 		} else if err != nil {
 			return store.Message{}, err
+		}
+		if s.hasCopy(&t, e.PhysicalOffset) { // The search may have found a copy that was unreadable when it was added.
+			return store.Message{}, redelivery.ErrNothing
 		}
 	}
 	m, err := redelivery.RestoreDelayed(record)

@@ -37,11 +37,7 @@ func (s *Scheduler) add(_ context.Context, b redelivery.Batch) (done int, wait t
 		t, err := s.read(&s.buffer, q.PhysicalOffset)
 		switch {
 		case err == nil:
-			if t.rolled > 0 && len(t.unique) > 0 && q.PhysicalOffset < s.recovered {
-				s.mu.Lock()
-				s.copies[t.copyID()] = q.PhysicalOffset
-				s.mu.Unlock()
-			}
+			s.noteCopy(&t, q.PhysicalOffset)
 			e.Slot, e.Due, e.TopicHash, e.Delete = SlotOf(t.due, s.cfg.Precision), t.due, message.HashString(t.topic), t.delete
 		case errors.Is(err, errNotTimed) || errors.Is(err, store.ErrNoMessage):
 			s.cfg.Logger.Warn("skipped a message that is damaged or is no timed message",
@@ -65,6 +61,16 @@ func (s *Scheduler) add(_ context.Context, b redelivery.Batch) (done int, wait t
 		}
 	}
 	return len(b.Entries), 0
+}
+
+// noteCopy remembers a record for hasCopy if it was rolled before the start.
+func (s *Scheduler) noteCopy(t *timed, physical int64) {
+	if t.rolled == 0 || len(t.unique) == 0 || physical >= s.recovered {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.copies[t.copyID()] = max(s.copies[t.copyID()], physical)
 }
 
 // read reads the message at a physical offset. The result aliases the buffer, which may be reused.

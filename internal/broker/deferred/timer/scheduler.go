@@ -134,7 +134,6 @@ func New(cfg Config) *Scheduler {
 	cfg.Precision = cmp.Or(cfg.Precision, 1000)
 	s := &Scheduler{cfg: cfg, wake: make(chan struct{}, 1), changed: make(chan struct{}, 1), cancelled: map[id]*cancellation{}, copies: map[copyID]int64{}}
 	s.turns = make(chan func(context.Context))
-	s.search.found = map[id]int64{}
 	s.progressed.L = &s.mu
 	s.follower = redelivery.NewFollower(redelivery.FollowerConfig{
 		Queue: wheelQueue, Position: (*position)(s), Logger: cfg.Logger, Handle: s.add,
@@ -167,6 +166,7 @@ func (s *Scheduler) Open(st Store, resume *Progress, before func(context.Context
 // resetLocked continues at the saved state of the index, with no slot in memory.
 func (s *Scheduler) resetLocked() {
 	s.resets++
+	s.search = cancelSearch{found: map[id]int64{}}
 	s.state, s.recovered = s.index.State(), s.store.LogEnd()
 	if s.state.Due < s.state.ReadTime { // nothing in the slot is delivered
 		s.state.Due, s.state.Position = s.state.ReadTime, noUnit
