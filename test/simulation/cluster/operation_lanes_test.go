@@ -17,6 +17,7 @@ import (
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -52,12 +53,15 @@ type sideHandling struct {
 }
 
 func startLanes(w *world, _ *rand.Rand) {
-	var attributes map[string]string
-	if w.has("tiered") {
-		attributes = tieredAttributes
-	}
 	for _, name := range []string{"pulled", "popped", "read", "orderly-pulled", "orderly-popped"} {
 		ordered := strings.HasPrefix(name, "orderly")
+		attributes := map[string]string{}
+		if w.has("tiered") {
+			maps.Copy(attributes, tieredAttributes)
+		}
+		if ordered { // Only a declared topic keeps its keys while a broker group has no master.
+			attributes["message.type"] = "FIFO"
+		}
 		t := w.createTopic(topic{name: "canary-" + name, queues: 2, attributes: attributes})
 		w.produceTo(t, pace, func(ctx context.Context, p *client.Producer, rng *rand.Rand) error {
 			key, slot := "", rng.IntN(6)
@@ -341,7 +345,14 @@ func (w *world) awaitBase(f *laneFamily) {
 		if err != nil {
 			return err
 		}
+		configs, err := topicadmin.TopicConfigs(w.ctx, w.admin(), everywhere, f.topic.name)
+		if err != nil {
+			return err
+		}
 		for _, b := range masters {
+			if configs[b.Name] == nil { // A rebalance does not expand ordered topics.
+				continue
+			}
 			stats, err := groupadmin.ProgressAt(w.ctx, w.admin(), b, f.name, "")
 			if err != nil {
 				return err
@@ -415,11 +426,7 @@ func (w *world) resetLaneOf(g *group) {
 			features["upgrade"].operation(w, nil)
 		}
 		if f.group == g && f.exists {
-			lane := &group{name: f.lane, topic: g.topic}
-			end := w.model.begin(&g.resets)
-			w.resetOffsets(lane)
-			end()
-			w.model.locked(func() { g.resets = append(g.resets, lane.resets[1:]...) })
+			w.resetOffsets(g, f.lane)
 		}
 	}
 }

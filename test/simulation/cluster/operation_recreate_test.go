@@ -156,7 +156,7 @@ func (w *world) recreate(t *topic, between func()) {
 	})
 	for _, g := range t.groups {
 		if g.startsAtEnd {
-			w.resetOffsets(g)
+			w.resetOffsets(g, g.name)
 		}
 	}
 }

@@ -129,7 +129,7 @@ func (w *world) topicValues(name string, value func(*protocol.TopicConfig) strin
 func (w *world) reset(g *group) {
 	began := time.Now()
 	w.resetLaneOf(g)
-	w.resetOffsets(g)
+	w.resetOffsets(g, g.name)
 	w.model.locked(func() {
 		for _, member := range g.namesakes() {
 			maps.DeleteFunc(member.handled, func(m *message, at time.Time) bool { return at.Before(began) && !m.removed })
@@ -137,13 +137,14 @@ func (w *world) reset(g *group) {
 	})
 }
 
-func (w *world) resetOffsets(g *group) {
+// resetOffsets resets the consumer group with a name, which is g or its lane.
+func (w *world) resetOffsets(g *group, name string) {
 	do := w.do
 	if w.has("created-by-use") || g.topic.name == "recreated" {
 		do = w.doEverywhere // A broker may stop before it tells the controllers that it has auto-created the topic.
 	}
-	do("reset group "+g.name, func() error {
-		plan, err := groupadmin.PlanReset(w.ctx, w.admin(), everywhere, g.name, g.topic.name, nil, groupadmin.Position{})
+	do("reset group "+name, func() error {
+		plan, err := groupadmin.PlanReset(w.ctx, w.admin(), everywhere, name, g.topic.name, nil, groupadmin.Position{})
 		if err != nil {
 			return err
 		}

@@ -67,7 +67,7 @@ func serveGRPC(s *server, c *node.Config) {
 // startAtFirst gives a new group offsets. Over gRPC it would begin at the end of each queue.
 func (w *world) startAtFirst(g *group) *group {
 	g.startsAtEnd = true
-	w.resetOffsets(g)
+	w.resetOffsets(g, g.name)
 	return g
 }
 
