@@ -6,6 +6,7 @@ package replication
 import (
 	"fmt"
 	"syscall"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
@@ -16,6 +17,8 @@ const (
 	maxReserve     = 256 << 20
 	// measureBytes is the most that is appended between two measurements of the disk.
 	measureBytes = 1 << 20
+	// reserveTime is how long the reserve stays free: three cleaning rounds by default.
+	reserveTime = 30 * time.Second
 )
 
 // WithReserve returns a Copy that leaves some space free on the disk of the directory dir.
@@ -23,6 +26,9 @@ const (
 // A master refuses messages long before its own disk is full, but the disk of a follower may be fuller. A follower
 // that used the last byte might never recover, because it has to save state files before it removes a log file. A
 // controller on the same disk could not vote either.
+//
+// If cleaning frees nothing within reserveTime, the follower uses the reserve. The state record that lets it remove
+// files may be among those that it has yet to copy.
 func WithReserve(log Copy, fsys vfs.FS, dir string) Copy {
 	return &reservingCopy{Copy: log, fs: fsys, dir: dir}
 }
@@ -33,6 +39,10 @@ type reservingCopy struct {
 	dir string
 	// allowed is the number of bytes that may be appended before the next measurement.
 	allowed int64
+	// shortSince is the time since which records do not fit, or zero.
+	shortSince time.Time
+	// shortAt is the end of the last data that did not fit. A smaller part of it that fits does not end the wait.
+	shortAt int64
 }
 
 // AppendReplicated appends the records that fit. If not all of them do, the error wraps syscall.ENOSPC.
@@ -50,8 +60,18 @@ func (c *reservingCopy) AppendReplicated(offset int64, data []byte) (size int, e
 	room := max(u.Available-reserve, 0)
 	fits := min(wanted, room)
 	c.allowed = min((room-fits)/8, measureBytes) // Queues, indexes and other brokers use the disk too.
+	switch {
+	case room > wanted && offset > c.shortAt:
+		c.shortSince = time.Time{}
+	case fits == wanted:
+	case c.shortSince.IsZero():
+		c.shortSince = time.Now()
+	case time.Since(c.shortSince) >= reserveTime:
+		fits = wanted
+	}
 	size, err = c.Copy.AppendReplicated(offset, data[:fits])
 	if err == nil && fits < wanted {
+		c.shortAt = offset + wanted
 		err = fmt.Errorf("%w: the last %d KiB of the disk of %s are reserved for state files; free some space",
 			syscall.ENOSPC, reserve>>10, c.dir)
 	}
