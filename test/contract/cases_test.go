@@ -250,6 +250,13 @@ var cases = []tableCase{{
 		deletes: "a mark belongs to no topic or group",
 	},
 }, {
+	table:  "provenance of the store",
+	change: func(*subject) {}, // No event may turn an original into a copy. For copies, see package provenance.
+	kept: shows("false", func(s *subject) string {
+		return s.mentions(`"token"`, protocol.GetState, fields{"table": "provenance"})
+	}),
+	except: map[trait]string{deletes: "it belongs to no topic or group"},
+}, {
 	table: "trace events of POP consumers", stateless: "the events become ordinary messages",
 }, {
 	table: "members of broadcasting groups", ofGroup: true,
