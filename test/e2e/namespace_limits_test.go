@@ -32,7 +32,7 @@ func TestNamespaceLimitsHoldOnEveryPath(t *testing.T) {
 	var all sync.WaitGroup
 	for i := range 6 {
 		all.Go(func() {
-			if ok, _ := try("", fmt.Sprint("topic create -q 1 test%t", i)); ok {
+			if ok, _ := try("", "topic create -q 1 test%t"+fmt.Sprint(i)); ok {
 				created.Add(1)
 			}
 		})
