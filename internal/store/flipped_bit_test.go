@@ -5,11 +5,13 @@ package store
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -168,16 +170,70 @@ func TestQueryFindsAllDespiteFlipsInIndexAndLog(t *testing.T) {
 		for _, n := range []int{random.IntN(coldCount), random.IntN(coldCount), coldCount + random.IntN(recent)} {
 			c.flip(t, firstLogFile, c.placed[n].PhysicalOffset+c.sizes[n]-2-int64(random.IntN(3)), int(seed%8))
 		}
-		c.index.syncing.Lock()
-		c.index.adding.Lock()
-		succeed(t, c.index.rebuildLocked(0))
-		c.index.adding.Unlock()
-		c.index.syncing.Unlock()
+		c.rebuildIndex(t)
 		res, err := c.Query(t.Context(), "T", "all", 64, 0, math.MaxInt64)
 		if err != nil || res.Count != coldCount+recent {
 			t.Errorf("seed %d: %d of %d messages found: %v", seed, res.Count, coldCount+recent, err)
 		}
 	}
+}
+
+// A query begins while another goroutine has repaired the record, but has not finished with the key index.
+func TestQueryDuringARepairOfTheIndex(t *testing.T) {
+	t.Parallel()
+	for _, slow := range []faultfs.OpKind{faultfs.OpSync, faultfs.OpSyncDir} {
+		for _, flipped := range []bool{true, false} {
+			synctest.Test(t, func(t *testing.T) {
+				c := openCold(t)
+				good := c.replica(t)
+				succeed(t, c.Close())
+				succeed(t, c.disk.RemoveAll("/store/index"))
+				if flipped {
+					c.flip(t, firstLogFile, c.placed[14].PhysicalOffset-2, 0)
+				}
+				var o *fakeOwner
+				c.reopen(t, replicated, c.repairFrom(good.Store), func(d *Deps) {
+					o = owner(d)
+					o.starting.Store(true)
+				})
+				time.Sleep(10500 * time.Millisecond)
+				c.disk.Delay(func(op faultfs.Op) time.Duration {
+					if op.Kind == slow {
+						return 20 * time.Millisecond
+					}
+					return 0
+				})
+				o.starting.Store(false)
+				var all sync.WaitGroup
+				all.Go(func() {
+					if flipped {
+						succeed(t, o.repair(c.placed[13].PhysicalOffset))
+					} else {
+						c.rebuildIndex(t)
+					}
+				})
+				for range 50 {
+					time.Sleep(7 * time.Millisecond)
+					all.Go(func() {
+						res, err := c.Query(t.Context(), "T", "k13", 64, 0, math.MaxInt64)
+						if res.Count != 1 && !errors.Is(err, errRepairing) {
+							t.Errorf("slow %s, damaged record %t: %d messages found: %v", slow, flipped, res.Count, err)
+						}
+					})
+				}
+				all.Wait()
+				c.disk.Delay(nil)
+			})
+		}
+	}
+}
+
+func (c *cold) rebuildIndex(t *testing.T) {
+	c.index.syncing.Lock()
+	defer c.index.syncing.Unlock()
+	c.index.adding.Lock()
+	defer c.index.adding.Unlock()
+	succeed(t, c.index.rebuildLocked(0))
 }
 
 // Damage to the small files changes no message, and does not hide other damage.

@@ -36,7 +36,7 @@ type indexer struct {
 	from   atomic.Int64 // records from here to pos are in the index for certain. The index may have been off when older ones were stored
 
 	skipped  *skippedRecords // receives the damaged records, whose keys are added after their repair
-	rebuilds atomic.Int64    // changes whenever entries are removed to be built again
+	rebuilds atomic.Int64    // increases before and after entries are removed to be built again
 
 	fault faultlog.Fault // the index cannot be written
 	start atomic.Int64   // end of the log when building the index began. Appenders do not wait for records below to be indexed
@@ -217,7 +217,7 @@ func (i *indexer) rebuildLocked(missing int64) error {
 		return err
 	}
 	i.rebuilds.Add(1)
-	defer i.rebuilds.Add(1) // A query may have begun in between, and must also see a change.
+	defer i.rebuilds.Add(1)
 	at, err := i.x.RemoveFrom(missing)
 	if err != nil {
 		return err
@@ -227,6 +227,17 @@ func (i *indexer) rebuildLocked(missing int64) error {
 	i.logger.Info("key index is damaged, or lacks messages that were damaged; building a part of it again", "from", i.pos.Load(), "to", i.start.Load())
 	i.wakeup.notify()
 	return nil
+}
+
+// awaitRemoval waits while rebuildLocked removes entries, and returns indexer.rebuilds. A query that ran wholly during
+// a removal would miss messages, and see no change of that number.
+func (i *indexer) awaitRemoval() int64 {
+	if n := i.rebuilds.Load(); n%2 == 0 {
+		return n
+	}
+	i.adding.Lock()
+	defer i.adding.Unlock()
+	return i.rebuilds.Load()
 }
 
 // progress logs the progress of an index that is far behind.

@@ -112,7 +112,7 @@ func (k *keySearch) query(ctx context.Context, topics []string, q search) (Query
 	}
 	memory := budget.FromContext(ctx)
 	for range maxQueryAttempts {
-		rebuilds := k.index.rebuilds.Load()
+		rebuilds := k.index.awaitRemoval()
 		res, err := k.queryOnce(ctx, topics, q)
 		if errors.Is(err, keyindex.ErrDamaged) {
 			err = k.index.rebuildDamaged()

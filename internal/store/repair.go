@@ -43,6 +43,13 @@ func (rp *Repairer) close() {
 	rp.closed.Store(true)
 }
 
+// awaitRestore waits for a call of Restore that is in progress. Restore writes a record before it updates the key
+// index, so another goroutine can find the record intact while its keys are still missing.
+func (rp *Repairer) awaitRestore() {
+	rp.restoring.Lock()
+	defer rp.restoring.Unlock()
+}
+
 // repair is called with the error of reading the record at a physical offset. It returns nil if the record was damaged and is repaired now,
 // err if that is not possible, and otherwise a temporary error.
 func (rp *Repairer) repair(at int64, err error) error {

@@ -90,6 +90,7 @@ func (s *skippedRecords) repairAll(ctx context.Context, rp *Repairer) error {
 		if err := rp.repair(offset, errDamaged); !settled(err) {
 			return err
 		}
+		rp.awaitRestore()
 		s.mu.Lock()
 		s.offsets = slices.DeleteFunc(s.offsets, func(other int64) bool { return other == offset })
 		s.mu.Unlock()
