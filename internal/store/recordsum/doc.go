@@ -18,5 +18,6 @@
 // # Locks
 //
 // A frame is a buffer that holds one page of checksums in memory, and each frame has its own lock. The lock order is:
-// Table.saving, frame.mu, Table.mu. Only Table.Cut locks several frames at once, in ascending order.
+// Table.saving, frame.mu, Table.mu. Table.Cut locks all frames, in ascending order. Table.Save locks further frames only
+// if they are free.
 package recordsum

@@ -37,6 +37,7 @@ type Table struct {
 	// saving is held during Save. Otherwise Save could return while another call still writes the pages.
 	saving vsync.Mutex
 	batch  []*frame // holds the frames that Save is writing
+	buffer []byte   // holds the adjacent pages of one write
 
 	mu       vsync.Mutex
 	unsaved  []*frame       // lists the frames that were changed since the last Save began
@@ -172,17 +173,52 @@ func (t *Table) Save() error {
 	t.mu.Lock()
 	t.batch, t.unsaved = t.unsaved, t.batch[:0]
 	t.mu.Unlock()
-	for _, f := range t.batch {
-		f.mu.Lock()
-		f.listed = false
-		t.saveLocked(f)
-		f.mu.Unlock()
+	for rest := t.batch; len(rest) > 0; {
+		rest = rest[t.saveRun(rest):]
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	err := t.failure
 	t.failure = nil
 	return err
+}
+
+// maxRunPages is the largest number of pages in one write.
+const maxRunPages = 16
+
+// saveRun saves the first frame of a list. The same write covers the next frames, as long as their pages follow each
+// other in one file. saveRun returns the number of frames that it has handled.
+func (t *Table) saveRun(list []*frame) (n int) {
+	list[0].mu.Lock()
+	first := list[0].number
+	for n = 1; list[0].changed && n < min(len(list), maxRunPages); n++ {
+		next, number := list[n], first+int64(n)
+		if number*pageSize%t.files.FileSize() == 0 || !next.mu.TryLock() {
+			break
+		}
+		if !next.changed || next.number != number {
+			next.mu.Unlock()
+			break
+		}
+	}
+	if n == 1 {
+		t.saveLocked(list[0])
+	} else {
+		t.buffer = t.buffer[:0]
+		for _, f := range list[:n] {
+			f.page.seal(f.number)
+			t.buffer = append(t.buffer, f.page[:]...)
+		}
+		if err := t.writeSealed(first, t.buffer); err != nil {
+			t.failed(err)
+		}
+	}
+	for _, f := range list[:n] {
+		f.listed = false
+		f.changed = false
+		f.mu.Unlock()
+	}
+	return n
 }
 
 // saveLocked writes the page of a frame, if the page has changed.
@@ -205,7 +241,13 @@ func (t *Table) failed(err error) {
 
 // write writes a page to its file. The caller holds the lock of the page's frame.
 func (t *Table) write(number int64, p *page) error {
-	at := number * pageSize
+	p.seal(number)
+	return t.writeSealed(number, p[:])
+}
+
+// writeSealed writes adjacent pages to one file. The caller holds the locks of their frames.
+func (t *Table) writeSealed(first int64, pages []byte) error {
+	at := first * pageSize
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.files.Has(at) {
@@ -215,8 +257,7 @@ func (t *Table) write(number int64, p *page) error {
 		}
 	}
 	t.unsynced[t.files.Start(at)] = true
-	p.seal(number)
-	return t.files.WriteAt(p[:], at)
+	return t.files.WriteAt(pages, at)
 }
 
 // Sync saves the new checksums and makes them durable. Other calls do not wait for the sync.

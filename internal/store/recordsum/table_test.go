@@ -76,6 +76,26 @@ func TestChecksumsAreKept(t *testing.T) {
 	check(t, open(t, disk), 0, logEnd)
 }
 
+func TestAdjacentPagesOfAFileShareAWrite(t *testing.T) {
+	t.Parallel()
+	disk := faultfs.NewDisk()
+	table := open(t, disk)
+	writes := 0
+	disk.Trace(func(op faultfs.Op) {
+		if op.Kind == faultfs.OpWrite {
+			writes++
+		}
+	})
+	for offset := int64(0); offset < logEnd; offset += recordSize {
+		table.Set(offset, sumOf(offset))
+	}
+	must(t, table.Save())
+	if writes != 3 {
+		t.Errorf("%d writes for five pages in three files", writes)
+	}
+	check(t, open(t, disk), 0, logEnd)
+}
+
 func TestCut(t *testing.T) {
 	t.Parallel()
 	for _, records := range []int64{0, 1, 989, 990, 1979, 3000, 4900} {
