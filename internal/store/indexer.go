@@ -48,6 +48,7 @@ type indexer struct {
 
 	adding       vsync.Mutex // held while records are added; guards what follows
 	scanner      *commitlog.Scanner
+	keys         keyindex.Run
 	lastProgress time.Time // when progress was logged
 
 	durableMu  vsync.Mutex // guards what follows
@@ -134,53 +135,67 @@ func (i *indexer) add(limit int64) error {
 
 func (i *indexer) addLocked(limit int64) error {
 	defer i.syncWakeup.notify()
-	log := i.log
-	pos := max(i.pos.Load(), log.Min())
-	confirmed := log.Confirmed()
+	pos := max(i.pos.Load(), i.log.Min())
+	confirmed := i.log.Confirmed()
 	if i.scanner == nil {
-		i.scanner = log.Scan(0, 0, commitlog.CheckFields)
+		i.scanner = i.log.Scan(0, 0, commitlog.CheckFields)
 	}
 	defer i.scanner.Reset(0, 0) // releases the tail
 	i.scanner.Reset(pos, confirmed)
-	var r message.Record
-	bad := (*commitlog.BadRecord)(nil)
-	reread := int64(-1) // the physical offset of the record that was last read a second time
-	for end := pos + limit; i.scanner.Pos() < end; {
-		_, err := i.scanner.NextComplete(&r)
-		switch {
-		case errors.Is(err, io.EOF):
-			i.pos.Store(max(i.scanner.Pos(), pos))
-			if i.scanner.Pos() < confirmed && log.Min() <= i.scanner.Pos() {
+	for end := pos + limit; pos < end; {
+		scanErr := i.collectLocked(end, confirmed)
+		if failed, err := i.x.Add(&i.keys); err != nil {
+			i.pos.Store(failed)
+			return err
+		}
+		pos = i.scanner.Pos()
+		i.pos.Store(pos)
+		if errors.Is(scanErr, io.EOF) {
+			if pos < confirmed && i.log.Min() <= pos {
 				i.pos.Store(confirmed) // a gap between the files
 			}
 			return nil
-		case errors.As(err, &bad) && bad.Offset != reread && log.InTail(bad.Offset):
+		}
+		if scanErr != nil {
+			return scanErr
+		}
+	}
+	i.progress(confirmed)
+	return nil
+}
+
+// collectLocked fills indexer.keys from the next records that begin before end. It skips damaged records. The error is
+// io.EOF if no record follows.
+func (i *indexer) collectLocked(end, confirmed int64) error {
+	var r message.Record
+	reread := int64(-1) // the physical offset of the record that was last read a second time
+	for i.scanner.Pos() < end && !i.keys.Full() {
+		_, err := i.scanner.NextComplete(&r)
+		if err == nil {
+			i.x.Collect(&i.keys, &r)
+			continue
+		}
+		bad, damaged := errors.AsType[*commitlog.BadRecord](err)
+		if !damaged {
+			return err
+		}
+		if bad.Offset != reread && i.log.InTail(bad.Offset) {
 			// The scanner has read ahead in the file, but the record is also in memory, where it is intact. No repair
 			// would add its keys later, because readers get the record from memory and see no damage.
 			reread = bad.Offset
 			i.scanner.Reset(bad.Offset, confirmed)
 			continue
-		case errors.As(err, &bad):
-			i.skipped.add(bad.Offset)
-			next, ok, err := log.Resync(bad.Offset+1, confirmed, commitlog.CheckFields)
-			if err != nil {
-				return err
-			}
-			if !ok {
-				next = confirmed
-			}
-			i.scanner.Reset(next, confirmed)
-			continue
-		case err != nil:
+		}
+		i.skipped.add(bad.Offset)
+		next, ok, err := i.log.Resync(bad.Offset+1, confirmed, commitlog.CheckFields)
+		if err != nil {
 			return err
 		}
-		if err := i.x.Add(&r); err != nil {
-			i.pos.Store(r.PhysicalOffset)
-			return err
+		if !ok {
+			next = confirmed
 		}
+		i.scanner.Reset(next, confirmed)
 	}
-	i.pos.Store(i.scanner.Pos())
-	i.progress(confirmed)
 	return nil
 }
 

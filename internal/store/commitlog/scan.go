@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
 
 	"github.com/goddard-mq/goddard/internal/disk/segment"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -55,6 +56,8 @@ type Scanner struct {
 	base  int64
 	spare []byte // memory for block
 	held  *chunk // or of the tail
+
+	prefetched int64 // is the physical offset at which prefetch is called again
 }
 
 // Scan returns a scanner that starts at from, the start of a record or of a file. It stops at limit, before a record that
@@ -81,6 +84,7 @@ func (s *Scanner) release() {
 		s.held = nil
 	}
 	s.block = nil
+	s.prefetched = 0
 }
 
 // Next decodes the next record into r and returns its bytes, which are valid until the next call. It skips blank records.
@@ -116,12 +120,29 @@ func (s *Scanner) Next(r *message.Record) (record []byte, err error) {
 		if err != nil {
 			return nil, err
 		}
+		if s.held != nil && s.pos >= s.prefetched {
+			s.prefetch(size)
+		}
 		if bad := s.verify(record, r); bad != nil {
 			return nil, bad
 		}
 		s.pos += size
 		return record, nil
 	}
+}
+
+// prefetch reads the bytes around the ends of the next records into the processor's cache: the properties of one
+// record, and the header of the next. A scan that skips the bodies would wait for each of these places in turn.
+// prefetch guesses that the records have about the given size.
+func (s *Scanner) prefetch(size int64) {
+	const records, cacheLine = 8, 64
+	s.prefetched = s.pos + records*size
+	limit := min(s.prefetched-s.base, int64(len(s.block))-2*cacheLine)
+	var sum byte
+	for end := max(s.pos-s.base+size, 2*cacheLine); end <= limit; end += size {
+		sum += s.block[end-2*cacheLine] + s.block[end-cacheLine] + s.block[end] + s.block[end+cacheLine]
+	}
+	runtime.KeepAlive(sum)
 }
 
 // NextComplete is like Next, for a scan whose limit is the end of a record. A record that extends over the limit then has

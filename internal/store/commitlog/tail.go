@@ -170,7 +170,10 @@ func (t *tail) view(off int64, need int, use func([]byte)) bool {
 // nil if off is not in the tail.
 func (t *tail) acquire(off int64) (c *chunk, at int64) {
 	list := *t.index.Load()
-	low, high := 0, len(list) // find the last one that begins at or below off
+	if len(list) == 0 || off < list[0].base {
+		return nil, 0
+	}
+	low, high := 1, len(list) // find the last one that begins at or below off
 	for low < high {
 		mid := int(uint(low+high) / 2)
 		if list[mid].base <= off {
@@ -178,9 +181,6 @@ func (t *tail) acquire(off int64) (c *chunk, at int64) {
 		} else {
 			high = mid
 		}
-	}
-	if low == 0 {
-		return nil, 0
 	}
 	ref := list[low-1]
 	at = off - ref.base

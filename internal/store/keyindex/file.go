@@ -11,6 +11,7 @@ import (
 	"math/bits"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
@@ -19,6 +20,8 @@ const (
 	pageSlots  = 1024     // slots in a page of 4 KiB
 	writeBytes = 64 << 10 // buffer for entries
 	writePages = 64       // maximum number of pages in one write
+
+	maxCleanPages = 8 // is the longest gap between two dirty pages of one write
 )
 
 // file is an index file. Entries are added only to the current file.
@@ -36,7 +39,7 @@ type file struct {
 	// Only in the current file:
 	durable   int32     // entries below this number existed when the file was opened: see resetSlots
 	slotPages [][]int32 // of the slot table; nil: not read yet
-	newTable  bool      // the slot table on disk is zero
+	newTable  bool      // the pages that are not in slotPages are zero
 	dirty     []uint64  // one bit per page that differs from the disk
 	entries   []byte    // entries from number from on, which are not written yet
 	from      int32
@@ -215,26 +218,45 @@ func (f *file) writeEntries() error {
 	return nil
 }
 
-// takeDirtySlots encodes the next run of adjacent dirty pages, at most writePages, into b and marks them clean. It returns
-// the run and its position in the file. The run is empty if no page is dirty.
+// takeDirtySlots encodes the next run of pages that begins and ends with a dirty page into b, and marks them clean. It
+// returns the run and its position in the file. The run is empty if no page is dirty.
 func (f *file) takeDirtySlots(b []byte) (run []byte, at int64) {
-	b = b[:0]
-	for w, word := range f.dirty {
-		if word == 0 {
-			continue
-		}
-		i := w*64 + bits.TrailingZeros64(word)
-		at = HeaderSize + int64(i)*pageSlots*SlotSize
-		for n := 0; n < writePages && i < len(f.slotPages) && f.dirty[i/64]&(1<<(i%64)) != 0; n++ {
-			for _, v := range f.slotPages[i][:min(int(f.slots)-i*pageSlots, pageSlots)] {
-				b = binary.BigEndian.AppendUint32(b, uint32(v))
-			}
-			f.dirty[i/64] &^= 1 << (i % 64)
-			i++
-		}
-		return b, at
+	word := slices.IndexFunc(f.dirty, func(pages uint64) bool { return pages != 0 })
+	if word < 0 {
+		return b[:0], 0
 	}
-	return b, 0
+	first := word*64 + bits.TrailingZeros64(f.dirty[word])
+	end := f.endOfRun(first)
+	size := (end - first) * pageSlots * SlotSize
+	b = slices.Grow(b[:0], size)[:size]
+	clear(b)
+	for i := first; i < end; i++ {
+		page := b[(i-first)*pageSlots*SlotSize:]
+		for j, v := range f.slotPages[i] {
+			binary.BigEndian.PutUint32(page[j*SlotSize:], uint32(v))
+		}
+		f.dirty[i/64] &^= 1 << (i % 64)
+	}
+	at = SlotOffset(int32(first * pageSlots))
+	return b[:min(int64(size), SlotOffset(f.slots)-at)], at
+}
+
+// endOfRun returns the page after the run that begins with the dirty page first.
+//
+// A run includes short gaps of clean pages whose content is known, because each write is expensive. The header shifts
+// the pages against the blocks of the disk, so the kernel may first have to read the blocks at both ends. Each write
+// also replaces a page of checksums.
+func (f *file) endOfRun(first int) (end int) {
+	end = first + 1
+	for i := end; i < min(first+writePages, len(f.slotPages)) && i-end <= maxCleanPages; i++ {
+		if f.slotPages[i] == nil && !f.newTable {
+			break
+		}
+		if f.dirty[i/64]&(1<<(i%64)) != 0 {
+			end = i + 1
+		}
+	}
+	return end
 }
 
 func (f *file) writeSlots(b []byte, at int64) error {

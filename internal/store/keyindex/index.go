@@ -4,7 +4,6 @@
 package keyindex
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -17,7 +16,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/blocksum"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/vsync"
-	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // Config configures an index.
@@ -262,100 +260,6 @@ func (x *Index) Last() (storeTime, physical int64) {
 	}
 	h := &x.files[len(x.files)-1].head
 	return h.EndTime, h.EndPhysical
-}
-
-var indexed = [...]string{message.PropUniqueKey, message.PropKeys, message.PropTags}
-
-// Add adds the keys of a record: the unique key, then each word of KEYS, then the tags. It skips records of rolled back
-// transactions and records before the last one added.
-func (x *Index) Add(r *message.Record) error {
-	unique, keys, tags := x.keysOf(r)
-	if len(unique) == 0 && len(keys) == 0 && len(tags) == 0 {
-		return nil
-	}
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if n := len(x.files); n > 0 && r.PhysicalOffset < x.files[n-1].head.EndPhysical {
-		return nil
-	}
-	var few [4]int32
-	for _, hash := range appendHashes(few[:0], r.Topic, unique, keys, tags) {
-		if err := x.putLocked(r, hash); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// appendHashes appends the hashes of the results of keysOf to dst, in the order of their entries.
-func appendHashes(dst []int32, topic, unique, keys, tags []byte) []int32 {
-	if len(unique) > 0 {
-		dst = append(dst, KeyHash(topic, unique, false))
-	}
-	for len(keys) > 0 {
-		var key []byte
-		key, keys, _ = bytes.Cut(keys, []byte{' '})
-		if len(key) > 0 {
-			dst = append(dst, KeyHash(topic, key, false))
-		}
-	}
-	if len(tags) > 0 {
-		dst = append(dst, KeyHash(topic, tags, true))
-	}
-	return dst
-}
-
-// keysOf returns the properties of a record that are indexed.
-func (x *Index) keysOf(r *message.Record) (unique, keys, tags []byte) {
-	if message.Transaction(r.SysFlag) == message.TransactionRollback {
-		return nil, nil, nil
-	}
-	var values [len(indexed)][]byte
-	message.FindProperties(r.Properties, indexed[:], values[:])
-	unique, keys, tags = values[0], bytes.Trim(values[1], " "), values[2]
-	if !x.cfg.Tags {
-		tags = nil
-	}
-	return unique, keys, tags
-}
-
-// Has reports whether the index has entries for a record, or the record has no keys.
-func (x *Index) Has(r *message.Record) (has bool, err error) {
-	unique, keys, tags := x.keysOf(r)
-	key, isTags := unique, false
-	if len(key) == 0 {
-		key, _, _ = bytes.Cut(keys, []byte{' '})
-	}
-	if len(key) == 0 {
-		key, isTags = tags, true
-	}
-	if len(key) == 0 {
-		return true, nil
-	}
-	all, err := x.Query(r.Topic, key, isTags, r.StoreTimestamp, r.StoreTimestamp, func() bool { return true }, func(physical int64) bool {
-		has = physical == r.PhysicalOffset
-		return !has
-	})
-	return has || !all, err
-}
-
-// HasKeys reports whether Add would add entries for a record.
-func (x *Index) HasKeys(r *message.Record) bool {
-	unique, keys, tags := x.keysOf(r)
-	return len(unique) > 0 || len(keys) > 0 || len(tags) > 0
-}
-
-func (x *Index) putLocked(r *message.Record, hash int32) error {
-	f, err := x.currentLocked()
-	if err != nil {
-		return err
-	}
-	if slot := hash % f.slots; f.slotPages[slot/pageSlots] == nil {
-		if _, err := x.slotLocked(f, slot); err != nil { // This reads the page of the slot, and repairs it.
-			return err
-		}
-	}
-	return f.put(hash, r.PhysicalOffset, r.StoreTimestamp)
 }
 
 // currentLocked returns the current file. If it is full, it creates a new one.

@@ -36,10 +36,19 @@ func record(topic string, physical, storeTime int64, properties ...string) *mess
 	return r
 }
 
+func addRun(x *Index, records ...*message.Record) error {
+	var run Run
+	for _, r := range records {
+		x.Collect(&run, r)
+	}
+	_, err := x.Add(&run)
+	return err
+}
+
 func add(t testing.TB, x *Index, records ...*message.Record) {
 	t.Helper()
 	for _, r := range records {
-		if err := x.Add(r); err != nil {
+		if err := addRun(x, r); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -255,7 +264,7 @@ func TestPowerCuts(t *testing.T) {
 			t.Fatal(err)
 		}
 		for i, r := range records {
-			if err := x.Add(r); err != nil {
+			if err := addRun(x, r); err != nil {
 				break
 			}
 			if i%15 == 14 {
@@ -318,7 +327,7 @@ func TestFullDisk(t *testing.T) {
 	x := openIndex(t, disk, "/index", 10, 100)
 	disk.SetCapacity(0)
 	r := record("T", 10, 1000, message.PropKeys, "k")
-	if err := x.Add(r); err != nil {
+	if err := addRun(x, r); err != nil {
 		t.Fatal(err) // the file is sparse: nothing is written yet
 	}
 	if _, err := x.Checkpoint(); err == nil {
@@ -369,7 +378,7 @@ func FuzzFile(f *testing.F) {
 		}
 		find(t, x, "T", key, 0, math.MaxInt64)
 		r := record("T", math.MaxInt64, 5000, message.PropKeys, "new")
-		if err := x.Add(r); err != nil {
+		if err := addRun(x, r); err != nil {
 			t.Fatal(err)
 		}
 		found := false
@@ -396,7 +405,7 @@ func BenchmarkAdd(b *testing.B) {
 	for i := range b.N {
 		copy(unique[16:], fmt.Appendf(unique[16:16], "%016X", i))
 		r.PhysicalOffset += 300
-		if err := x.Add(r); err != nil {
+		if err := addRun(x, r); err != nil {
 			b.Fatal(err)
 		}
 	}

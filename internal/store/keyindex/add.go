@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package keyindex
+
+import (
+	"bytes"
+	"runtime"
+
+	"github.com/goddard-mq/goddard/internal/wire/message"
+)
+
+// runKeys is the number of keys at which a Run is full. Their slots fit into the processor's first cache.
+const runKeys = 256
+
+// Run holds the keys of consecutive records, which are added to the index together. The zero value is empty.
+type Run struct {
+	hashes  []int32
+	records []keyedRecord
+}
+
+// keyedRecord is a record of a Run.
+type keyedRecord struct {
+	physical, storeTime int64
+	keys                int // is the number of its elements in Run.hashes
+}
+
+// Full reports whether the run should be added before it gets more records.
+func (r *Run) Full() bool { return len(r.hashes) >= runKeys }
+
+// Collect appends the keys of a record to a run: the unique key, then each word of KEYS, then the tags. It skips
+// records of rolled back transactions.
+func (x *Index) Collect(run *Run, r *message.Record) {
+	before := len(run.hashes)
+	unique, keys, tags := x.keysOf(r)
+	run.hashes = appendHashes(run.hashes, r.Topic, unique, keys, tags)
+	if n := len(run.hashes) - before; n > 0 {
+		run.records = append(run.records, keyedRecord{r.PhysicalOffset, r.StoreTimestamp, n})
+	}
+}
+
+// Add adds the keys of a run to the index, and empties the run. It skips records before the last one added. After an
+// error, failed is the physical offset of the first record that was not added completely.
+func (x *Index) Add(run *Run) (failed int64, err error) {
+	hashes, records := run.hashes, run.records
+	*run = Run{hashes[:0], records[:0]}
+	if len(records) == 0 {
+		return 0, nil
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	var last int64
+	if n := len(x.files); n > 0 {
+		last = x.files[n-1].head.EndPhysical
+		x.files[n-1].prefetchSlots(hashes)
+	}
+	for _, r := range records {
+		own := hashes[:r.keys]
+		hashes = hashes[r.keys:]
+		if r.physical < last {
+			continue
+		}
+		for _, hash := range own {
+			if err := x.putLocked(r, hash); err != nil {
+				return r.physical, err
+			}
+		}
+	}
+	return 0, nil
+}
+
+// prefetchSlots reads the slots of the hashes into the processor's cache. The slots lie at random places of a large
+// table. In this short loop, the processor waits for many of them at the same time.
+func (f *file) prefetchSlots(hashes []int32) {
+	if f.slotPages == nil {
+		return
+	}
+	var sum int32
+	for _, hash := range hashes {
+		slot := hash % f.slots
+		if page := f.slotPages[slot/pageSlots]; page != nil {
+			sum += page[slot%pageSlots]
+		}
+	}
+	runtime.KeepAlive(sum)
+}
+
+func (x *Index) putLocked(r keyedRecord, hash int32) error {
+	f, err := x.currentLocked()
+	if err != nil {
+		return err
+	}
+	if slot := hash % f.slots; f.slotPages[slot/pageSlots] == nil {
+		if _, err := x.slotLocked(f, slot); err != nil { // This reads the page of the slot, and repairs it.
+			return err
+		}
+	}
+	return f.put(hash, r.physical, r.storeTime)
+}
+
+var indexed = [...]string{message.PropUniqueKey, message.PropKeys, message.PropTags}
+
+// appendHashes appends the hashes of the results of keysOf to dst, in the order of their entries.
+func appendHashes(dst []int32, topic, unique, keys, tags []byte) []int32 {
+	if len(unique) > 0 {
+		dst = append(dst, KeyHash(topic, unique, false))
+	}
+	for len(keys) > 0 {
+		var key []byte
+		key, keys, _ = bytes.Cut(keys, []byte{' '})
+		if len(key) > 0 {
+			dst = append(dst, KeyHash(topic, key, false))
+		}
+	}
+	if len(tags) > 0 {
+		dst = append(dst, KeyHash(topic, tags, true))
+	}
+	return dst
+}
+
+// keysOf returns the properties of a record that are indexed.
+func (x *Index) keysOf(r *message.Record) (unique, keys, tags []byte) {
+	if message.Transaction(r.SysFlag) == message.TransactionRollback {
+		return nil, nil, nil
+	}
+	var values [len(indexed)][]byte
+	message.FindProperties(r.Properties, indexed[:], values[:])
+	unique, keys, tags = values[0], bytes.Trim(values[1], " "), values[2]
+	if !x.cfg.Tags {
+		tags = nil
+	}
+	return unique, keys, tags
+}
+
+// Has reports whether the index has entries for a record, or the record has no keys.
+func (x *Index) Has(r *message.Record) (has bool, err error) {
+	unique, keys, tags := x.keysOf(r)
+	key, isTags := unique, false
+	if len(key) == 0 {
+		key, _, _ = bytes.Cut(keys, []byte{' '})
+	}
+	if len(key) == 0 {
+		key, isTags = tags, true
+	}
+	if len(key) == 0 {
+		return true, nil
+	}
+	all, err := x.Query(r.Topic, key, isTags, r.StoreTimestamp, r.StoreTimestamp, func() bool { return true }, func(physical int64) bool {
+		has = physical == r.PhysicalOffset
+		return !has
+	})
+	return has || !all, err
+}
+
+// HasKeys reports whether a record has keys that are indexed.
+func (x *Index) HasKeys(r *message.Record) bool {
+	unique, keys, tags := x.keysOf(r)
+	return len(unique) > 0 || len(keys) > 0 || len(tags) > 0
+}
