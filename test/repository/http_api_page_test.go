@@ -53,10 +53,11 @@ type apiOperation struct {
 	Summary     string
 	Description string
 	Parameters  []struct {
-		Name     string
-		In       string
-		Required bool
-		Schema   apiSchema
+		Name        string
+		In          string
+		Description string
+		Required    bool
+		Schema      apiSchema
 	}
 	RequestBody apiContent
 	Responses   map[string]apiContent // by HTTP status
@@ -110,6 +111,9 @@ func (p *apiPage) request(operation apiOperation) string {
 	for _, parameter := range operation.Parameters {
 		if parameter.Name == "cluster" { // All operations have this parameter, and the introduction describes it.
 			continue
+		}
+		if parameter.Schema.Description == "" {
+			parameter.Schema.Description = parameter.Description
 		}
 		rows.WriteString(p.row(parameter.Name, parameter.Schema, parameter.In, yesOrNo(parameter.Required)))
 	}
