@@ -315,7 +315,7 @@ func (o *model) summary() string {
 	o.locked(func() {
 		for _, r := range rules {
 			if n := len(o.applied[r]); n > 0 {
-				parts = append(parts, fmt.Sprintf("%s (docs/%s): %d", r.name, r.page, n))
+				parts = append(parts, fmt.Sprintf("%s: %d", r.name, n))
 			}
 		}
 	})

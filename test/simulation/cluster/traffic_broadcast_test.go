@@ -24,9 +24,10 @@ var _ = register(feature{
 })
 
 var (
-	ruleDeparted     = newRule("departed member", knownLimits, "do not wait for a departed member")
-	ruleEarlyRestart = newRule("restart of a present member", knownLimits,
-		"restarts before the broker has noticed its end")
+	ruleDeparted = newRule("departed member",
+		"Retention and the removal of queues do not wait for a departed member of `deliver.to=all`.")
+	ruleEarlyRestart = newRule("restart of a present member",
+		"A member of `deliver.to=all` restarts before the broker has noticed its end.")
 )
 
 const (
