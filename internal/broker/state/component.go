@@ -185,11 +185,23 @@ func (s *State) Add(components ...Component) {
 	for i := range components {
 		list = append(list, &components[i])
 	}
-	s.list.Store(&list)
+	s.setComponents(list)
+}
+
+// componentList holds the components of a State. It is replaced as a whole.
+type componentList struct {
+	all []*Component
+	// forArrivals has the few components that are called for new messages.
+	forArrivals []*Component
+}
+
+func (s *State) setComponents(all []*Component) {
+	ignoresArrivals := func(c *Component) bool { return c.Arrived == nil && c.Wake == nil }
+	s.list.Store(&componentList{all, slices.DeleteFunc(slices.Clone(all), ignoresArrivals)})
 }
 
 // components returns the list.
-func (s *State) components() []*Component { return *s.list.Load() }
+func (s *State) components() []*Component { return s.list.Load().all }
 
 // flush blocks until all components but the consumer offsets are on disk.
 func (s *State) flush() error {

@@ -6,6 +6,6 @@ package state
 // NewEmpty returns a State that only collects the components that are added to it.
 func NewEmpty() *State {
 	s := new(State)
-	s.list.Store(new([]*Component))
+	s.setComponents(nil)
 	return s
 }

@@ -33,7 +33,7 @@ func (p Probe) Keep(k offset.Kept) {
 
 // Remove removes the table of a kind from the list, which is then like that of an earlier release.
 func (p Probe) Remove(kind string) {
-	p.s.list.Store(new(slices.DeleteFunc(slices.Clone(p.s.components()), func(c *Component) bool { return c.Kind == kind })))
+	p.s.setComponents(slices.DeleteFunc(slices.Clone(p.s.components()), func(c *Component) bool { return c.Kind == kind }))
 }
 
 // Components returns the list.

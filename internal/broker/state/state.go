@@ -64,7 +64,7 @@ type State struct {
 	log    *slog.Logger
 	store  *store.Store // nil before Open
 	source struct{ *store.Store }
-	list   atomic.Pointer[[]*Component]
+	list   atomic.Pointer[componentList]
 
 	recorder *statelog.Recorder // of a master
 	applier  *statelog.Applier  // of a slave
@@ -104,7 +104,7 @@ func New(d Deps) *State {
 	s.progress.searchFrom.Store(math.MaxInt64)
 	d.Locks.Record = s.recordLock
 	d.Modes.Record, d.Modes.Committed = s.Recorder(statelog.Mode), s.WaitCommitted
-	s.list.Store(new([]*Component))
+	s.setComponents(nil)
 	s.Add(s.builtIn()...)
 	s.Add(s.waiting()...)
 	s.Add(s.journalFormatComponent())

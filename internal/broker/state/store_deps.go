@@ -75,7 +75,7 @@ func (s ForStore) Found(content []byte, physicalOffset int64) {
 }
 
 func (s ForStore) Arrived(a store.Arrival) {
-	for _, c := range s.components() {
+	for _, c := range s.list.Load().forArrivals {
 		if c.Arrived != nil {
 			c.Arrived(a)
 		}

@@ -150,21 +150,20 @@ func (l *Log) copyGroup(offset int64, data []byte, entries []Entry) (*group, err
 	if err := l.beginCopyLocked(offset); err != nil {
 		return nil, err
 	}
-	for len(data) > 0 {
-		size := int(binary.BigEndian.Uint32(data))
-		blank := binary.BigEndian.Uint32(data[4:]) == message.MagicBlank
+	for rest := data; len(rest) > 0; {
+		size := int(binary.BigEndian.Uint32(rest))
+		blank := binary.BigEndian.Uint32(rest[4:]) == message.MagicBlank
 		kept := size
 		if blank {
 			kept = message.BlankSize // the rest of the file is empty
 		}
 		c := l.chunkLocked(kept)
 		record := c.mem[c.used : c.used+kept]
-		copy(record, data)
 		c.used += kept
 		spans := l.pending.spans
 		spans[len(spans)-1].to = c.used
 		l.pos += int64(size)
-		data = data[size:]
+		rest = rest[size:]
 		if blank {
 			l.chunk = nil
 			continue
@@ -173,6 +172,10 @@ func (l *Log) copyGroup(offset int64, data []byte, entries []Entry) (*group, err
 		entries = entries[1:]
 		e.Record = record
 		l.addCopyLocked(&e)
+	}
+	// One long copy into memory that is not in the processor's cache is faster than a copy for each record.
+	for _, s := range l.pending.spans {
+		copy(s.chunk.mem[s.from:s.to], data[s.chunk.base.Load()+int64(s.from)-offset:])
 	}
 	l.pending.end = l.pos
 	return l.takePendingLocked(), nil
