@@ -17,7 +17,7 @@ const maxLevels = 4
 // Contains reports whether body contains text, literally or with escapes. The body need not be valid JSON. Contains
 // allocates at most one copy of the body.
 func Contains(body, text []byte) bool {
-	for level := 0; !bytes.Contains(body, text); level++ {
+	for level := 0; !containsLiteral(body, text); level++ {
 		if level == maxLevels || bytes.IndexByte(body, '\\') < 0 {
 			return false
 		}
@@ -31,6 +31,27 @@ func Contains(body, text []byte) bool {
 		body = decoded
 	}
 	return true
+}
+
+// maxProbes limits the false candidates of containsLiteral, and so its extra time for a text without a rare byte.
+const maxProbes = 16
+
+// containsLiteral is like bytes.Contains, which is slow if the first byte of the text is frequent in the body. It looks
+// for another byte of the text after each false candidate, so that a rare byte soon skips most of the body.
+func containsLiteral(body, text []byte) bool {
+	for probe := 0; probe < maxProbes && len(text) > 0 && len(body) >= len(text); probe++ {
+		behind := probe % len(text) // begin at the end, where ids differ
+		at := len(text) - 1 - behind
+		i := bytes.IndexByte(body[at:len(body)-behind], text[at])
+		if i < 0 {
+			return false
+		}
+		if bytes.HasPrefix(body[i:], text) {
+			return true
+		}
+		body = body[i+1:]
+	}
+	return bytes.Contains(body, text)
 }
 
 // unescape replaces one level of escapes in place. Invalid escapes remain.

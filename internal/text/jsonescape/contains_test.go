@@ -5,6 +5,7 @@ package jsonescape
 
 import (
 	"encoding/json"
+	"strings"
 	"testing"
 	"unicode/utf8"
 )
@@ -22,6 +23,19 @@ func FuzzContains(f *testing.F) {
 		valid := utf8.Valid(body) && json.Unmarshal([]byte(`"`+escaped+`"`), &text) == nil
 		if valid && !Contains(body, []byte(text)) {
 			t.Errorf("%q is not found in %q", text, body)
+		}
+	})
+}
+
+func FuzzContainsLiteral(f *testing.F) {
+	for n := range 2 * maxProbes {
+		for _, text := range []string{"", "c", "abc", "aabc", "abcd", "bb", "ba"} {
+			f.Add(strings.Repeat("cba", n)+"abc", text)
+		}
+	}
+	f.Fuzz(func(t *testing.T, body, text string) {
+		if got := containsLiteral([]byte(body), []byte(text)); got != strings.Contains(body, text) {
+			t.Errorf("%q in %q: got %t", text, body, got)
 		}
 	})
 }
