@@ -37,7 +37,10 @@ func cutNumber(text string, separator byte, bits int) (before string, number int
 }
 
 // cursor holds the next place to search for each unfinished broker group. The queues of a group are searched in the
-// order of their numbers, so the size of a cursor does not depend on the number of queues.
+// order of their numbers, so the first place of a group is enough to continue.
+//
+// Further places of a group say how far its later queues were searched ahead. No message before such a place matches.
+// So if the place is left out, or Goddard 1.1 ignores it, these messages are only searched and counted again.
 type cursor []topicadmin.Place
 
 // String returns the places, separated by commas.
@@ -49,7 +52,16 @@ func (c cursor) String() string {
 	return strings.Join(texts, ",")
 }
 
-// maxCursorPlaces limits the broker groups in a cursor.
+// maxAheadPlaces is the length up to which a cursor takes places that were searched ahead. A cursor must fit in a URL.
+const maxAheadPlaces = 128
+
+// withAhead adds as many places as fit.
+func (c cursor) withAhead(places cursor) cursor {
+	room := max(maxAheadPlaces-len(c), 0)
+	return append(c, places[:min(len(places), room)]...)
+}
+
+// maxCursorPlaces limits the places in a cursor.
 const maxCursorPlaces = 1024
 
 // parseCursor reverses cursor.String. It returns nil for an empty text.

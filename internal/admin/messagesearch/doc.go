@@ -7,7 +7,7 @@
 // A search first determines the range of offsets to search in each queue (plan.go). It then searches several broker
 // groups in parallel. At each group, it searches one queue after another, from the oldest message to the newest
 // (scan.go). Each request to a broker does only a small part of the work (step.go). Package broker/view/search serves these
-// requests.
+// requests, and meanwhile rules out the messages of the next queues that do not match (ahead.go).
 //
 // A search returns a Report, which puts every queue offset that was to be searched into one of three classes:
 //   - The offset was searched.

@@ -132,11 +132,17 @@ func (c *scan) plan(ctx context.Context) error {
 	for _, span := range spans {
 		c.extent.add(extent{span.Count(), span.End, span.Newest})
 	}
+	c.ahead = map[int32]aheadPlace{}
+	for _, place := range s.resume {
+		if place.Broker == c.broker.Name {
+			c.ahead[place.QueueID] = aheadPlace{offset: place.Offset}
+		}
+	}
 	errs := make([]error, len(spans))
 	parallel.For(parallelQueues, len(spans), func(i int) {
 		errs[i] = s.query.narrow(ctx, c.conn, &spans[i])
-		if s.resume != nil && spans[i].QueueID == start.QueueID {
-			spans[i].First = start.Offset // if this offset has expired meanwhile, the broker reports a gap
+		if place, ok := c.ahead[spans[i].QueueID]; ok {
+			spans[i].First = place.offset // if this offset has expired meanwhile, the broker reports a gap
 		}
 	})
 	if err := cmp.Or(errs...); err != nil {

@@ -26,6 +26,7 @@ type scan struct {
 	planned   []topicadmin.QueueSpan // holds the offsets that the query selects, also for empty queues
 	spans     []topicadmin.QueueSpan // holds the offsets that remain; no span is empty
 	extent    extent                 // describes the selected queues without the bounds of the query
+	ahead     map[int32]aheadPlace   // has queue IDs as keys
 
 	// olderRules is set if the broker would miss matching bodies. It then applies only the other conditions.
 	olderRules bool
@@ -105,6 +106,7 @@ func (c *scan) advance(ctx context.Context) bool {
 // the rest of the step counts as not searched, so that the cursor misses no message.
 func (c *scan) acceptLocked(result *stepResult) {
 	s := c.search
+	c.acceptAheadLocked(result.ahead)
 	for _, m := range result.matches {
 		s.err = s.found(m)
 		s.report.Matches++

@@ -137,6 +137,9 @@ func (s *Search) Report() Report {
 			r.Remaining += span.Count()
 		}
 	}
+	for _, c := range s.scans {
+		rest = rest.withAhead(c.placesAheadLocked())
+	}
 	if len(rest) > 0 && s.seenAll && r.Matches == 0 && s.matcher.NeedsBody() {
 		rest = rest.withSeen(s.seen)
 	}

@@ -129,6 +129,40 @@ func testBoundsAndCursor(t *testing.T, queueType string) {
 	}
 }
 
+func TestSearchAhead(t *testing.T) {
+	t.Parallel()
+	for _, queueType := range []string{"SimpleCQ", "BatchCQ"} {
+		virtual.Run(t, queueType, func(t *testing.T) { testSearchAhead(t, queueType) })
+	}
+}
+
+func testSearchAhead(t *testing.T, queueType string) {
+	r := start(t, testcluster.Config{}, map[string]string{"+queue.type": queueType})
+	others := strings.Repeat("- ", 100)
+	r.send(0, 1, others)
+	r.send(0, 0, others)
+	r.send(0, 1, "x3 -")
+	r.send(0, 0, "x1 x2 -")
+	q := Query{Max: 1}
+	for _, want := range []string{
+		"[x1] of 201, then broker-a:0@101,broker-a:1@100",
+		"[x2] of 1, then broker-a:0@102,broker-a:1@100",
+		"[x3] of 2, then broker-a:1@101",
+		"[] of 1, then ",
+	} {
+		bodies, report := r.search(q, nil)
+		q.Cursor = report.Cursor
+		if got := fmt.Sprint(bodies, " of ", report.Searched, ", then ", q.Cursor); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+	for _, end := range []int64{90, 100} { // The second queue ends inside a batch, or is finished before its turn.
+		if _, report := r.search(Query{UntilOffset: &end}, nil); report.Searched != 2*end || report.Cursor != "" {
+			t.Errorf("up to %d: %+v", end, report)
+		}
+	}
+}
+
 func TestBrokerStopsMidway(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		r := start(t, testcluster.Config{}, nil)

@@ -21,6 +21,7 @@ import (
 type stepResult struct {
 	protocol.SearchResponse
 	matches []*messageadmin.Stored
+	ahead   []aheadResult
 	seen    match.Seen // is what the comparisons in this process have seen
 }
 
@@ -46,6 +47,7 @@ func (c *scan) stepAtBroker(ctx context.Context, span topicadmin.QueueSpan) (*st
 		conditions.Body, conditions.Fields = "", nil
 		maxMatches = 0
 	}
+	ahead, indexes := c.askAhead()
 	resp, err := c.conn.Ask(ctx, span.Broker.Addr, &remoting.Command{
 		Code: protocol.SearchMessages,
 		Header: header.Of(&protocol.SearchRequest{
@@ -54,6 +56,7 @@ func (c *scan) stepAtBroker(ctx context.Context, span topicadmin.QueueSpan) (*st
 			Offset:     span.First,
 			End:        span.End,
 			MaxMatches: maxMatches,
+			Ahead:      ahead,
 		}),
 		Body: conditions.Encode(),
 	})
@@ -68,6 +71,9 @@ func (c *scan) stepAtBroker(ctx context.Context, span topicadmin.QueueSpan) (*st
 		c.olderRules = true
 		c.search.note(Note{Broker: c.broker.Name, OlderRules: true})
 		return c.stepAtBroker(ctx, span)
+	}
+	if result.ahead, err = parseAhead(result.Ahead, indexes); err != nil {
+		return nil, err
 	}
 	messages, err := messageadmin.ReadRecord(resp.Body)
 	if err != nil {

@@ -13,6 +13,30 @@ type SearchRequest struct {
 	End    int64 `header:"endOffset,required"`
 	// MaxMatches ends the step after this number of matching records. 0 means no limit.
 	MaxMatches int64 `header:"maxNum"`
+	// Ahead is empty, or a JSON list of SearchAhead for the queues that the client will search next.
+	Ahead string `header:"ahead,omitempty"`
+}
+
+// MaxSearchAhead is the maximum length of the list in SearchRequest.Ahead.
+const MaxSearchAhead = 31
+
+// SearchAhead is a range of offsets in another queue of the topic. A step reads it together with its own queue, in the
+// order of the log, but only up to the first match or gap.
+type SearchAhead struct {
+	QueueID int32 `json:"queueId"`
+	Offset  int64 `json:"offset"`
+	End     int64 `json:"end"`
+}
+
+// SearchedAhead is the result for a SearchAhead.
+type SearchedAhead struct {
+	// Searched is the number of messages at the beginning of the range that do not match. Oldest and Newest are the
+	// store times of the first and the last of them, in Unix milliseconds.
+	Searched int64 `json:"searched"`
+	Oldest   int64 `json:"oldest"`
+	Newest   int64 `json:"newest"`
+	// Stopped is true if only a step in this queue can search any further.
+	Stopped bool `json:"stopped"`
 }
 
 // SearchResponse is the header of the response to SEARCH_MESSAGES. The body holds the matching records as they are
@@ -31,6 +55,8 @@ type SearchResponse struct {
 	// Rules is the broker's match.Rules, and Seen is the match.Seen of this step.
 	Rules int32 `header:"rules"`
 	Seen  int64 `header:"seen"`
+	// Ahead is a JSON list with a SearchedAhead for each element of SearchRequest.Ahead. Goddard 1.1 leaves it empty.
+	Ahead string `header:"ahead,omitempty"`
 }
 
 // These are the values of SearchResponse.Gap.

@@ -4,6 +4,7 @@
 package search
 
 import (
+	"encoding/json"
 	"runtime"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
@@ -62,8 +63,15 @@ func (h handler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	if err != nil {
 		return nil, protocol.Errorf(protocol.InvalidParameter, "%v", err)
 	}
+	if s.ahead, err = parseAhead(s.req.Ahead); err != nil {
+		return nil, err
+	}
 	s.compacted = t.CleanupPolicy == topic.Compaction
 	s.run(x.Context())
+	if len(s.searchedAhead) > 0 {
+		encoded, _ := json.Marshal(s.searchedAhead) // numbers cannot fail
+		s.resp.Ahead = string(encoded)
+	}
 	s.resp.Rules = match.Rules
 	s.resp.Seen = int64(s.seen)
 	return &remoting.Command{Code: protocol.Success, Header: header.Of(&s.resp), Body: s.found}, nil

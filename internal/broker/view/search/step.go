@@ -32,6 +32,7 @@ type step struct {
 	matcher   *match.Matcher
 	req       protocol.SearchRequest
 	compacted bool // the topic is compacted
+	ahead     []protocol.SearchAhead
 
 	resp    protocol.SearchResponse
 	seen    match.Seen
@@ -40,13 +41,20 @@ type step struct {
 	work    int    // is the number of bytes that count against stepBytes
 	full    bool   // the response takes no more records
 	buffer  []byte // holds the records of the current read
+
+	searchedAhead []protocol.SearchedAhead // has the same indexes as ahead
+	sweep         *store.Sweep
+	sweeping      bool // the sweep is at resp.Next in the step's own queue
+	sweepEnded    bool // the sweep has reached a limit, so the queues ahead continue only in the next step
 }
 
 // run searches until it reaches the requested end, a limit or a gap. It sets s.resp and s.found.
 func (s *step) run(ctx context.Context) {
 	s.resp.Next = s.req.Offset
 	for began := time.Now(); !s.done() && ctx.Err() == nil; {
-		s.read(ctx)
+		if !s.sweepAhead(ctx) && !s.done() {
+			s.read(ctx)
+		}
 		if time.Since(began) >= stepTime {
 			return
 		}

@@ -73,13 +73,17 @@ func (r *rig) newStep(end int64) step {
 	return step{store: r.store, matcher: matcher, req: protocol.SearchRequest{Topic: "T", End: end}}
 }
 
-// expect runs steps up to the end, and compares the offsets of the matches and the gaps with want.
+// expect runs steps up to the end, and compares the offsets of the matches and the gaps with want. It moves the
+// ranges in first.ahead behind what was searched.
 func (r *rig) expect(first step, want string) {
 	r.t.Helper()
 	var got []string
 	for first.req.Offset < first.req.End {
 		s := first
 		s.run(r.t.Context())
+		for i, result := range s.searchedAhead {
+			first.ahead[i].Offset += result.Searched
+		}
 		records, err := message.DecodeAll(s.found)
 		r.must(err)
 		for _, record := range records {
@@ -117,17 +121,25 @@ func TestDamagedMessage(t *testing.T) {
 	for _, body := range []string{"needle", "victim", "needle"} {
 		r.put(store.Message{Body: []byte(body)})
 	}
+	r.damage("victim")
+	r.expect(r.newStep(3), "0 damaged:1-2 2")
+}
+
+// damage changes a byte of each text near the beginning of the log.
+func (r *rig) damage(texts ...string) {
 	for range 20 { // push the first messages out of the memory
-		r.put(store.Message{QueueID: 1, Body: make([]byte, 200<<10)})
+		r.put(store.Message{QueueID: 99, Body: make([]byte, 200<<10)})
 	}
 	file, err := os.OpenFile(filepath.Join(r.cfg.Root, "commitlog", strings.Repeat("0", 20)), os.O_RDWR, 0)
 	r.must(err)
-	head := make([]byte, 1024)
+	head := make([]byte, 16<<10)
 	_, err = file.ReadAt(head, 0)
 	r.must(err)
-	_, err = file.WriteAt([]byte("X"), int64(bytes.Index(head, []byte("victim"))))
-	r.must(errors.Join(err, file.Close()))
-	r.expect(r.newStep(3), "0 damaged:1-2 2")
+	for _, text := range texts {
+		_, err = file.WriteAt([]byte("X"), int64(bytes.Index(head, []byte(text))))
+		r.must(err)
+	}
+	r.must(file.Close())
 }
 
 // sparseTier has the offsets from 10 up to a billion, but a message only at the offset 500.
@@ -151,6 +163,10 @@ func TestTier(t *testing.T) {
 	tier := new(sparseTier)
 	r := newRig(t, 1<<20, store.Deps{Tier: tier})
 	r.expect(r.newStep(600), "removed:0-10 damaged:10-500 500 damaged:501-600")
+	withAhead := r.newStep(600)
+	withAhead.ahead = rangesOf(2, 600)[1:]
+	r.expect(withAhead, "removed:0-10 damaged:10-500 500 damaged:501-600")
+	r.expectAhead(withAhead, 0)
 	compacted := r.newStep(1e9)
 	compacted.compacted = true
 	r.expect(compacted, "500")
@@ -201,7 +217,11 @@ func BenchmarkSearch(b *testing.B) {
 				r.must(err)
 				b.SetBytes(r.store.LogEnd())
 				for b.Loop() {
-					for s.req.QueueID = range queues {
+					ranges := rangesOf(queues, s.req.End)
+					for i := range ranges {
+						s.req.QueueID = ranges[i].QueueID
+						s.req.Offset = ranges[i].Offset
+						s.ahead = ranges[i+1:]
 						r.expect(s, "")
 					}
 				}
