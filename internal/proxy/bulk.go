@@ -32,6 +32,11 @@ type bulk struct {
 // refusal, the server would read and decode the next body in vain, at the expense of its replication.
 const bulkWait = 30 * time.Second
 
+// bulkTimeout limits the wait for the master's response. An overloaded master gives this connection the share of one
+// client, so a full window can take much longer than brokerTimeout. A request that times out leaves the window, but not
+// the connection. Each later request would then wait longer, time out too, and still be stored.
+const bulkTimeout = 30 * time.Second
+
 // call is remote.call for a request with a large body.
 func (b *bulk) call(ctx context.Context, to remote, req *remoting.Command) (*remoting.Command, error) {
 	stored, found := b.windows.Load(to.addr)
@@ -50,7 +55,7 @@ func (b *bulk) call(ctx context.Context, to remote, req *remoting.Command) (*rem
 	}
 	defer w.giveBack(units)
 	to.client = b.client
-	return to.call(ctx, req)
+	return to.callWithin(ctx, bulkTimeout, req)
 }
 
 // window is a semaphore for units of bulkBytes. Callers are served in the order of their arrival.
