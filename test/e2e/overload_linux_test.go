@@ -26,6 +26,7 @@ var overloadTime = flag.Duration("overload", 0, "duration of TestOverload, which
 // The setup and the targets of TestOverload.
 const (
 	overloadLimit   = 512 << 20 // bytes, of each server
+	overloadStore   = 1 << 30   // bytes, above which a server removes log files
 	overloadFactor  = 10
 	overloadRemains = 0.8         // of the best throughput
 	overloadP99     = time.Second // of a light client
@@ -37,7 +38,9 @@ func TestOverload(t *testing.T) {
 	if *overloadTime == 0 {
 		t.Skip("needs -overload DURATION")
 	}
-	c := newCluster(t, 3, setup{groups: 1, set: []string{"mappedFileSizeCommitLog=134217728", "fileReservedBytes=1073741824", "cleanResourceInterval=1000"}})
+	c := newCluster(t, 3, setup{groups: 1, set: []string{
+		"mappedFileSizeCommitLog=134217728", fmt.Sprint("fileReservedBytes=", overloadStore), "cleanResourceInterval=1000",
+	}})
 	for _, s := range c.servers {
 		s.args, s.env = append(s.args, "--memory", strconv.Itoa(overloadLimit)), []string{"GOGC=", "GOMEMLIMIT="}
 	}
@@ -58,6 +61,12 @@ func TestOverload(t *testing.T) {
 		began, first := time.Now(), l.stored.Load()
 		c.watchMemory(peaks, length-length/5)
 		return float64(l.stored.Load()-first) / time.Since(began).Seconds()
+	}
+	// Fill the stores first. Otherwise only the first phase would be spared the removal of log files.
+	for l.stored.Load()*heavyBytes < overloadStore {
+		if phase(3*time.Second, l.inLoops(6)) == 0 {
+			t.Fatalf("no message was stored: %v", l.lastFailure.Load())
+		}
 	}
 	best := 0.0
 	for _, senders := range []int{6, 12, 24} {
