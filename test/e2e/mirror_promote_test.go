@@ -102,6 +102,50 @@ func testPlannedPromotionThereAndBack(t *testing.T) {
 	west.returnAsMirror(east)
 }
 
+func TestPromotionAfterTheSourceReturns(t *testing.T) {
+	virtual.Test(t, testPromotionAfterTheSourceReturns)
+}
+
+func testPromotionAfterTheSourceReturns(t *testing.T) {
+	east, west := startWithStandby(t)
+	hasFault := func() bool { return west.askStandby(protocol.GetMirrorStatus, protocol.LeadMirrorHeader{}).Fault != "" }
+	eventually(t, "the mirror follows again, and still has the fault of the outage", func() bool {
+		east.kill()
+		eventually(t, "the mirror has a fault", hasFault)
+		east.startReady()
+		west.awaitStandby(brokerName, protocol.MirrorFollowing, "")
+		return hasFault()
+	})
+	r := run(t, "", "mirror", "promote", "--settle", "0", "-n", west.nameServer)
+	if r.code != 0 || !strings.Contains(r.out, "the mirror leads") {
+		t.Fatalf("exit code %d: %s%s", r.code, r.out, r.err)
+	}
+}
+
+func TestPromotionRefusesALastingFault(t *testing.T) {
+	virtual.Test(t, testPromotionRefusesALastingFault)
+}
+
+func testPromotionRefusesALastingFault(t *testing.T) {
+	east, west := startWithStandby(t)
+	west.stop()
+	names := []string{east.nameServer}
+	master := start(t, setup{nameServers: names, set: []string{"brokerName=later"}})
+	slave := start(t, setup{nameServers: names, set: []string{"brokerName=later", "brokerId=1", "brokerRole=SLAVE"}})
+	eventually(t, "the slave is registered", func() bool {
+		return strings.Contains(run(t, "", "mqadmin", "clusterList", "-n", east.nameServer).out, slave.broker)
+	})
+	master.stop()
+	west.startReady()
+	const fault = `"later" of the source has no master`
+	west.awaitOutput(false, fault, "mirror", "status")
+	other := start(t, setup{command: "nameserver"}).nameServer // The source's own would reveal the group earlier.
+	r := run(t, "", "mirror", "promote", "--client-nameservers", other, "-n", west.nameServer)
+	if _, refusal, _ := strings.Cut(r.err, "goddard: "); r.code == 0 || !strings.Contains(refusal, fault) {
+		t.Fatalf("exit code %d: %s%s", r.code, r.out, r.err)
+	}
+}
+
 // The gRPC endpoint reads a half message before it ends the transaction.
 func TestForwardingMirrorShowsWhatItHasAcknowledged(t *testing.T) {
 	virtual.Test(t, testForwardingMirrorShowsWhatItHasAcknowledged)

@@ -201,10 +201,16 @@ func (c *Cutover) checkSource(ctx context.Context) error {
 	return nil
 }
 
+// faultPatience is how long a cut-over waits for a fault of the mirror to end. A fault is the result of the mirror's last
+// attempt to copy groups, users and settings, so it outlasts its cause. This time covers a request that times out, the
+// mirror's pause, and the next attempt.
+const faultPatience = 10 * time.Second
+
 // awaitCopy waits until every server of the mirror has copied the source's metadata tables (such as topics and consumer
-// groups), and lacks at most SmallLag bytes of the source's log.
+// groups), and lacks at most SmallLag bytes of the source's log. It fails if a fault then lasts for faultPatience.
 func (c *Cutover) awaitCopy(ctx context.Context) error {
 	stalls := stalls{}
+	lastBehind := time.Now()
 	for round := 0; ; round++ {
 		var behind string
 		for _, g := range c.Mirror.copies {
@@ -221,8 +227,13 @@ func (c *Cutover) awaitCopy(ctx context.Context) error {
 				behind = fmt.Sprintf("%s to copy the tables and %s of %s", g.Addr, lag, g.Name)
 			}
 		}
-		if behind == "" {
+		switch {
+		case behind != "":
+			lastBehind = time.Now()
+		case c.Mirror.fault == nil || time.Since(lastBehind) >= faultPatience:
 			return c.Mirror.fault
+		default:
+			behind = fmt.Sprint("the next attempt of ", c.Mirror.fault)
 		}
 		if round%10 == 0 {
 			c.reportf("waiting for %s", behind)

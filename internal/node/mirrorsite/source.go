@@ -23,7 +23,8 @@ import (
 )
 
 const (
-	// sourcePause is the time between two searches for new groups, users and settings of the source.
+	// sourcePause is the time between two searches for new groups, users and settings of the source. A cut-over
+	// waits for the next search after a fault, so this must stay well below faultPatience in package clusteradmin.
 	sourcePause = 2 * time.Second
 	// mirrorIDs is the first broker id of the mirror's servers. No client pulls from such an id while there is a master.
 	mirrorIDs = 1000
