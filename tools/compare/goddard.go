@@ -22,7 +22,15 @@ const nameServerPort, healthPort = 9876, 8080
 var goddard = system{
 	name: "Goddard", color: "#1a66c9", ports: []int{nameServerPort, healthPort}, lingers: true,
 	start: startGoddard, consume: consumeGoddard, producer: goddardProducer,
+	discard: discardGoddard, keeps: goddardKeeps,
 }
+
+// Each of the nine replicas keeps its newest log file, the space reserved behind it, and its indexes. The log files
+// have a quarter of the default size, which saves 7 GB.
+const (
+	logFileBytes = 256 << 20
+	goddardKeeps = 9 * (logFileBytes + 512<<20)
+)
 
 func startGoddard(ctx context.Context, c *cluster) error {
 	program, flush := filepath.Join(c.bin, "goddard"), "ASYNC_FLUSH"
@@ -31,7 +39,8 @@ func startGoddard(ctx context.Context, c *cluster) error {
 	}
 	for _, host := range hosts {
 		err := c.launch(host, program, "server", "--listen", host, "--data", c.path(host, "data"), "--join", strings.Join(hosts, ","),
-			"--replicas", "3", "--set", "flushDiskType="+flush)
+			"--replicas", "3", "--set", "flushDiskType="+flush, "--set", fmt.Sprint("mappedFileSizeCommitLog=", logFileBytes),
+			"--set", fmt.Sprint("cleanResourceInterval=", removalInterval.Milliseconds()))
 		if err != nil {
 			return err
 		}
@@ -44,6 +53,25 @@ func startGoddard(ctx context.Context, c *cluster) error {
 	return retry(ctx, func(ctx context.Context) error {
 		return command(ctx, program, "topic", "create", topic, "--queues", strconv.Itoa(partitions/len(hosts)), "-n", addresses(nameServerPort)[0])
 	})
+}
+
+// discardGoddard lets all messages expire, and then returns to the default retention.
+func discardGoddard(ctx context.Context, c *cluster) error {
+	set := func(retention, hours string) error {
+		return command(ctx, filepath.Join(c.bin, "goddard"), "config", "set", "fileReservedTime="+retention,
+			"deleteWhen="+hours, "-n", addresses(nameServerPort)[0], "--timeout", "30s")
+	}
+	hour := time.Now().Hour()
+	if err := set("0", fmt.Sprintf("%02d;%02d", hour, (hour+1)%24)); err != nil {
+		return err
+	}
+	if err := c.syncDisk(); err != nil { // a broker removes a file only after a checkpoint
+		return err
+	}
+	if err := c.awaitRemoval(ctx, goddardKeeps); err != nil {
+		return err
+	}
+	return set("72", "04")
 }
 
 func ready(addr string) error {

@@ -19,10 +19,14 @@ import (
 
 const kafkaPort, quorumPort = 9092, 9093
 
+// kafkaKeeps is the most bytes that the servers have on disk without messages.
+const kafkaKeeps = 128 << 20
+
 // kafka confirms a message when all replicas in sync have it, which is the default of its client, franz-go.
 var kafka = system{
 	name: "Kafka", color: "#d9730d", ports: []int{kafkaPort, quorumPort}, jit: true, lingers: true,
 	start: startKafka, consume: consumeKafka, producer: kafkaProducer,
+	discard: discardKafka, keeps: kafkaKeeps,
 }
 
 // kafkaSettings returns the properties of the server with index i.
@@ -36,6 +40,8 @@ func kafkaSettings(c *cluster, i int) []byte {
 		fmt.Sprintf("listeners=PLAINTEXT://%s,CONTROLLER://%s", addresses(kafkaPort)[i], addresses(quorumPort)[i]),
 		"process.roles=broker,controller", "controller.listener.names=CONTROLLER", "controller.quorum.voters=" + strings.Join(voters, ","),
 		"min.insync.replicas=2", "offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0",
+		"log.segment.delete.delay.ms=0", "log.initial.task.delay.ms=0",
+		fmt.Sprint("log.retention.check.interval.ms=", removalInterval.Milliseconds()),
 	}
 	if c.fsync {
 		lines = append(lines, "log.flush.interval.messages=1")
@@ -89,6 +95,39 @@ func createKafkaTopic(ctx context.Context, admin *kgo.Client) error {
 		return nil
 	}
 	return err
+}
+
+// discardKafka lets all messages expire, and then returns to the default retention. The request DeleteRecords would
+// leave the newest file of each partition.
+func discardKafka(ctx context.Context, c *cluster) error {
+	admin, err := kgo.NewClient(kgo.SeedBrokers(addresses(kafkaPort)...))
+	if err != nil {
+		return err
+	}
+	defer admin.Close()
+	if err := setKafkaRetention(ctx, admin, removalInterval); err != nil {
+		return err
+	}
+	if err := c.awaitRemoval(ctx, kafkaKeeps); err != nil {
+		return err
+	}
+	return setKafkaRetention(ctx, admin, 7*24*time.Hour)
+}
+
+func setKafkaRetention(ctx context.Context, admin *kgo.Client, retention time.Duration) error {
+	req := kmsg.NewIncrementalAlterConfigsRequest()
+	req.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeTopic,
+		ResourceName: topic,
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{
+			{Name: "retention.ms", Value: new(fmt.Sprint(retention.Milliseconds()))},
+		},
+	}}
+	resp, err := req.RequestWith(ctx, admin)
+	if err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(resp.Resources[0].ErrorCode)
 }
 
 func kafkaClient(c *cluster, options ...kgo.Opt) (*kgo.Client, error) {

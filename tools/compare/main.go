@@ -4,11 +4,13 @@
 // Command compare measures Goddard, Kafka and NATS JetStream under the same load, and draws latency against rate. make compare installs the
 // servers and runs it; -help lists the arguments. It needs Linux, and an otherwise idle machine.
 //
-// One system runs at a time: three servers on loopback, with three replicas of each message. Four producers send through the system's Go client,
-// and one consumer receives. The rate rises in steps, of which those count that the system sustains. Then producers send as fast as they can.
+// Each system has three servers on loopback, with three replicas of each message. Four producers send through the
+// system's Go client, and one consumer receives. All systems stay started, warm up, and then take turns at each load:
+// at fixed rates, of which those count that a system sustains, and as fast as the producers can send.
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -32,6 +34,7 @@ type options struct {
 	fsync         bool
 	rounds        int
 	round, warmUp time.Duration
+	pacedRound    time.Duration
 }
 
 func parseOptions(args []string) (*options, error) {
@@ -41,12 +44,14 @@ func parseOptions(args []string) (*options, error) {
 	flags.StringVar(&o.plot, "plot", "", "write the plot to this SVG `file`")
 	flags.BoolVar(&o.fsync, "fsync", false, "servers sync a message before they confirm it")
 	flags.IntVar(&o.rounds, "rounds", 3, "rounds for each rate; each figure is their median")
-	flags.DurationVar(&o.round, "round", 2*time.Second, "length of a round")
+	flags.DurationVar(&o.round, "round", 10*time.Second, "length of a round")
+	flags.DurationVar(&o.pacedRound, "paced-round", 0, "length of a round at a fixed rate (default: that of -round)")
 	flags.DurationVar(&o.warmUp, "warm-up", 3*time.Minute, "load before the first round, for servers that are compiled while they run")
 	names := flags.String("systems", "Goddard,Kafka,NATS", "systems to measure")
 	rates := flags.String("rates", "1000,5000,10000,20000,40000,80000", "messages per second")
 	_ = flags.Parse(args) // exits after an error
-	if flags.NArg() > 0 || o.rounds < 1 || o.round < 100*time.Millisecond {
+	o.pacedRound = cmp.Or(o.pacedRound, o.round)
+	if flags.NArg() > 0 || o.rounds < 1 || min(o.round, o.pacedRound) < 100*time.Millisecond {
 		return nil, errors.New("want only flags, and at least one round of at least 100ms; see -help")
 	}
 	for name := range strings.SplitSeq(*names, ",") {
@@ -54,7 +59,9 @@ func parseOptions(args []string) (*options, error) {
 		if i < 0 {
 			return nil, fmt.Errorf("-systems: %q is none of Goddard, Kafka and NATS", name)
 		}
-		o.systems = append(o.systems, systems[i])
+		if !slices.ContainsFunc(o.systems, func(s system) bool { return s.name == systems[i].name }) {
+			o.systems = append(o.systems, systems[i])
+		}
 	}
 	for text := range strings.SplitSeq(*rates, ",") {
 		rate, err := strconv.Atoi(text)
@@ -81,13 +88,9 @@ func run() error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	debug.SetGCPercent(800) // the heap is tiny, and collections would take the processors from the servers
-	var results []result
-	for _, s := range o.systems {
-		r, err := measureSystem(ctx, s, o)
-		if err != nil {
-			return fmt.Errorf("%s: %w", s.name, err)
-		}
-		results = append(results, r)
+	results, err := measure(ctx, o)
+	if err != nil {
+		return err
 	}
 	fmt.Print(table(results))
 	if o.plot == "" {

@@ -17,10 +17,14 @@ import (
 
 const natsPort, routePort = 4222, 6222
 
+// natsKeeps is the most bytes that the servers have on disk without messages, chiefly in their Raft logs.
+const natsKeeps = 2 << 30
+
 // jetStream has one stream, and confirms a message when two of the three replicas have it.
 var jetStream = system{
 	name: "NATS", color: "#5f6368", ports: []int{natsPort, routePort},
 	start: startNATS, consume: consumeNATS, producer: natsProducer,
+	discard: discardNATS, keeps: natsKeeps,
 }
 
 func startNATS(ctx context.Context, c *cluster) error {
@@ -51,6 +55,22 @@ func startNATS(ctx context.Context, c *cluster) error {
 		}
 		return err
 	})
+}
+
+func discardNATS(ctx context.Context, c *cluster) error {
+	js, err := natsClient(c)
+	if err != nil {
+		return err
+	}
+	defer js.Conn().Close()
+	stream, err := js.Stream(ctx, topic)
+	if err != nil {
+		return err
+	}
+	if err := stream.Purge(ctx); err != nil {
+		return err
+	}
+	return c.awaitRemoval(ctx, natsKeeps)
 }
 
 func natsClient(c *cluster) (jetstream.JetStream, error) {
