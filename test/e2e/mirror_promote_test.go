@@ -108,7 +108,9 @@ func TestPromotionAfterTheSourceReturns(t *testing.T) {
 
 func testPromotionAfterTheSourceReturns(t *testing.T) {
 	east, west := startWithStandby(t)
-	hasFault := func() bool { return west.askStandby(protocol.GetMirrorStatus, protocol.LeadMirrorHeader{}).Fault != "" }
+	hasFault := func() bool {
+		return west.askStandby(protocol.GetMirrorStatus, protocol.LeadMirrorHeader{}).Fault != ""
+	}
 	eventually(t, "the mirror follows again, and still has the fault of the outage", func() bool {
 		east.kill()
 		eventually(t, "the mirror has a fault", hasFault)

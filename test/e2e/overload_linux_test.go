@@ -39,7 +39,9 @@ func TestOverload(t *testing.T) {
 		t.Skip("needs -overload DURATION")
 	}
 	c := newCluster(t, 3, setup{groups: 1, set: []string{
-		"mappedFileSizeCommitLog=134217728", fmt.Sprint("fileReservedBytes=", overloadStore), "cleanResourceInterval=1000",
+		"mappedFileSizeCommitLog=134217728",
+		fmt.Sprint("fileReservedBytes=", overloadStore),
+		"cleanResourceInterval=1000",
 	}})
 	for _, s := range c.servers {
 		s.args, s.env = append(s.args, "--memory", strconv.Itoa(overloadLimit)), []string{"GOGC=", "GOMEMLIMIT="}

@@ -59,7 +59,9 @@ func TestPlot(t *testing.T) {
 }
 
 func TestInvalidOptions(t *testing.T) {
-	for _, arg := range []string{"-rates=", "-rates=1000,0", "-systems=pulsar", "-rounds=0", "-round=0s", "-paced-round=1ms", "kafka"} {
+	for _, arg := range []string{
+		"-rates=", "-rates=1000,0", "-systems=pulsar", "-rounds=0", "-round=0s", "-paced-round=1ms", "kafka",
+	} {
 		if _, err := parseOptions([]string{arg}); err == nil {
 			t.Errorf("%s is accepted", arg)
 		}

@@ -39,7 +39,8 @@ func startGoddard(ctx context.Context, c *cluster) error {
 	}
 	for _, host := range hosts {
 		err := c.launch(host, program, "server", "--listen", host, "--data", c.path(host, "data"), "--join", strings.Join(hosts, ","),
-			"--replicas", "3", "--set", "flushDiskType="+flush, "--set", fmt.Sprint("mappedFileSizeCommitLog=", logFileBytes),
+			"--replicas", "3", "--set", "flushDiskType="+flush,
+			"--set", fmt.Sprint("mappedFileSizeCommitLog=", logFileBytes),
 			"--set", fmt.Sprint("cleanResourceInterval=", removalInterval.Milliseconds()))
 		if err != nil {
 			return err

@@ -201,7 +201,7 @@ func (c *Cutover) checkSource(ctx context.Context) error {
 	return nil
 }
 
-// faultPatience is how long a cut-over waits for a fault of the mirror to end. A fault is the result of the mirror's last
+// faultPatience is how long a cut-over waits for a fault of the mirror to end. A fault is the result of its last
 // attempt to copy groups, users and settings, so it outlasts its cause. This time covers a request that times out, the
 // mirror's pause, and the next attempt.
 const faultPatience = 10 * time.Second
