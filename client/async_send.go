@@ -31,41 +31,51 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// asyncCall holds the state of one call of SendAsync, until the application's callback has returned. Send also uses an
-// asyncCall when its message may share a request with other messages (see Producer.sendMerged).
+// asyncCall describes one call of SendAsync. Send also uses an asyncCall when its message may share a request with
+// other messages (see Producer.sendMerged).
 type asyncCall struct {
 	ctx    context.Context
 	done   func(SendResult, error)
 	period *flushPeriod
 	traced bool // whether the tracers were told about the start of the send
-	// finished is nil for SendAsync. For Send, it is closed when the call has its result.
-	finished chan struct{}
-
-	result SendResult
-	err    error
-	next   *asyncCall // the next call in the callback queue
+	// finished is nil for SendAsync. For Send, it has room for the result.
+	finished chan finishedCall
 }
 
-var asyncCalls = sync.Pool{New: func() any { return new(asyncCall) }}
+// finishedCall is a call with its result.
+type finishedCall struct {
+	asyncCall
+	result SendResult
+	err    error
+}
 
-// complete stores the result of a send. For a call of Send, it wakes the waiting caller. For a call of SendAsync, it
-// stops counting the send towards the MaxInFlight limit, and queues the application's callback.
+// complete passes on the result of one send. It does not block.
+func (p *Producer) complete(c asyncCall, res SendResult, err error) {
+	p.completeAll([]finishedCall{{c, res, err}})
+}
+
+// completeAll passes on the results of sends. For a call of Send, it wakes the waiting caller. For a call of SendAsync,
+// it stops counting the send towards the MaxInFlight limit, and queues the application's callback.
 //
-// The method does not block. Its caller must not use c afterwards.
-func (p *Producer) complete(c *asyncCall, res SendResult, err error) {
-	c.result, c.err = res, err
-	if c.finished != nil {
-		close(c.finished)
-		return
+// The method does not block. It may overwrite the elements of calls, but does not keep the slice.
+func (p *Producer) completeAll(calls []finishedCall) {
+	async := calls[:0]
+	for i := range calls {
+		c := &calls[i]
+		if c.finished != nil {
+			c.finished <- *c
+			continue
+		}
+		// Stop counting this send towards MaxInFlight before the application's callback runs. The callback may send the
+		// next message, and a send that has already finished must not hold that message up.
+		p.inFlight.end()
+		async = append(async, *c)
 	}
-	// Stop counting this send towards MaxInFlight before the application's callback runs. The callback may send the
-	// next message, and a send that has already finished must not hold that message up.
-	p.inFlight.end()
-	p.callbacks.add(c)
+	p.callbacks.add(async...)
 }
 
 // report passes the result of a SendAsync call to the producer's tracing hooks, and then to the application's callback.
-func (p *Producer) report(c *asyncCall) {
+func (p *Producer) report(c finishedCall) {
 	// Tell Producer.Flush and Producer.Close, which wait for all earlier calls of SendAsync, that this call has ended.
 	// The statement is deferred so that it also runs if the application's callback calls runtime.Goexit.
 	defer c.period.calls.Done()
@@ -77,8 +87,6 @@ func (p *Producer) report(c *asyncCall) {
 	if c.done != nil {
 		c.done(c.result, c.err)
 	}
-	*c = asyncCall{}
-	asyncCalls.Put(c)
 }
 
 // firstAttempt records how far SendAsync got in its first attempt to send a message. If that attempt does not succeed,
@@ -90,12 +98,12 @@ type firstAttempt struct {
 	trip trip
 }
 
-// asyncSend holds the state of the first attempt to send a message with SendAsync. If the attempt succeeds, the
-// asyncSend goes back into a sync.Pool and is reused for another message.
+// asyncSend holds the state of the first attempt to send a message with SendAsync. If the attempt succeeds, or if the
+// message joins a mergedRequest, the asyncSend goes back into a sync.Pool and is reused for another message.
 type asyncSend struct {
 	firstAttempt
 	p       *Producer
-	call    *asyncCall
+	call    asyncCall
 	out     outgoing
 	request remoting.Command
 	route   *route.Route
@@ -108,14 +116,10 @@ type asyncSend struct {
 	result          SendResult
 	noWait          bool // a copy of Message.NoWait
 	alone           bool // whether the message must not be merged with others
-	// declined is true if the message shared a request with other messages, and the broker wants it in a request of its
-	// own. The message is then sent again alone, which does not count as a retry.
-	declined bool
-	// timer makes the attempt fail at attemptDeadline. It is usually nil, because the request has its own timeout.
-	//
-	// A request that carries several messages (a mergedRequest) uses the latest of their deadlines. A message gets a
-	// timer if its own deadline is more than deadlineSlack earlier than that.
-	timer *time.Timer
+	mergedSize      int  // the number of bytes that the message takes in a merged request
+	// anyQueue is true if round robin chooses the queue, and not a sharding key or deduplication.
+	anyQueue bool
+	turn     uint32 // the turn of round robin that has chosen the queue
 	// unwatch cancels the context.AfterFunc that fails this send when the caller's context ends. It is nil if that
 	// context can never be canceled.
 	unwatch func() bool
@@ -135,16 +139,21 @@ type asyncSend struct {
 
 var asyncSends sync.Pool
 
-// sendUnbatched immediately starts to send m, and does not block. It does not wait for other messages to fill a batch.
-//
-// If sendUnbatched returns an error, the caller must report that error. Otherwise the send will report its own result,
-// by calling Producer.complete.
-func (p *Producer) sendUnbatched(c *asyncCall, m *Message) *Error {
+func newAsyncSend() *asyncSend {
 	a, _ := asyncSends.Get().(*asyncSend)
 	if a == nil {
 		a = new(asyncSend)
 		a.onAnswer = a.answered
 	}
+	return a
+}
+
+// sendUnbatched immediately starts to send m, and does not block. It does not wait for other messages to fill a batch.
+//
+// If sendUnbatched returns an error, the caller must report that error. Otherwise the send will report its own result,
+// by calling Producer.complete.
+func (p *Producer) sendUnbatched(c asyncCall, m *Message) *Error {
+	a := newAsyncSend()
 	now := time.Now()
 	o := &a.out
 	if err := p.cfg.encode(o, m, now); err != nil {
@@ -167,6 +176,12 @@ func (p *Producer) sendUnbatched(c *asyncCall, m *Message) *Error {
 	a.route = r
 	a.deadline = now.Add(p.cfg.sendTimeout)
 	a.noWait = m.NoWait
+	a.trip.begin = now
+	a.anyQueue = m.ShardingKey == "" && !r.Dedup
+	a.setMergedSize()
+	if a.anyQueue && p.merger.extendBurst(a) {
+		return nil
+	}
 	a.attemptDeadline = a.chooseQueue(m, now)
 	if !a.begin(now) {
 		a.resumeUnsent()
@@ -193,8 +208,14 @@ func (a *asyncSend) chooseQueue(m *Message, now time.Time) time.Time {
 	case m.ShardingKey != "":
 		return a.deadline
 	}
-	a.queue = p.pick(r, nil)
-	return p.tryDeadline(now, a.deadline, r, nil, a.queue.Broker, p.cfg.retriesOf(o))
+	a.turn = p.rotation.unusedTurn(r.Topic, len(r.Write))
+	a.queue = p.pickAt(a.turn, r, nil)
+	return a.tryDeadline()
+}
+
+// tryDeadline returns the deadline of the first attempt, for a message that may be retried at any broker.
+func (a *asyncSend) tryDeadline() time.Time {
+	return a.p.tryDeadline(a.trip.begin, a.deadline, a.route, nil, a.queue.Broker, a.p.cfg.retriesOf(&a.out))
 }
 
 // begin starts the first attempt to send the message, without blocking. It returns false if the attempt cannot start at
@@ -238,17 +259,12 @@ func (a *asyncSend) writeAlone() {
 	a.dropRef()
 }
 
-// message returns this send as one entry of a merged request.
-func (a *asyncSend) message() multisend.Message {
-	h := &a.out.header
-	return multisend.Message{
-		QueueID:       int32(a.queue.ID),
-		SysFlag:       h.SysFlag,
-		Flag:          h.Flag,
-		BornTimestamp: h.BornTimestamp,
-		Properties:    h.Properties,
-		Body:          a.out.body,
-	}
+// setMergedSize sets a.mergedSize, and sets a.alone if the message cannot be merged. A large message stays alone,
+// because a busy broker lets it wait for room only in a request of its own.
+func (a *asyncSend) setMergedSize() {
+	m := multisend.Message{Properties: a.out.header.Properties, Body: a.out.body}
+	a.mergedSize = m.Size()
+	a.alone = a.mergedSize > multisend.BaseBytes || !m.Mergeable()
 }
 
 // answered is the callback that receives the response to the message, or the error of its request. It must not block.
@@ -286,20 +302,16 @@ func (a *asyncSend) setResult(resp *remoting.Command, h *protocol.SendResponse, 
 	return true
 }
 
-// decline records that the broker wants this message in a request of its own, and not merged with other messages.
-// asyncSend.dropRef then sends the message again, without using up a retry.
-//
-// Call either decline or asyncSend.answered, never both. Each subtracts 1 from a.refs, the number of events that the
-// send still waits for. Calling both would count one response as two events.
-func (a *asyncSend) decline() {
-	a.declined = true
-	a.dropRef()
+// repeatAlone sends a message again that the broker has declined as part of a merged request. This uses up no retry.
+func (a *asyncSend) repeatAlone() {
+	a.alone = true
+	if !a.begin(time.Now()) {
+		a.resumeUnsent()
+	}
 }
 
-// dropRef subtracts 1 from a.refs. It is called twice, in either order: after the request has been written, and when
-// the response or an error arrives. The second call acts on the outcome:
+// dropRef subtracts 1 from a.refs. The last call acts on the outcome:
 //   - If the broker has stored the message, the send is complete.
-//   - If the broker has declined the message as part of a merged request, the message is sent again alone.
 //   - After any other outcome, a new goroutine retries the send or reports the error.
 func (a *asyncSend) dropRef() {
 	if a.refs.Add(-1) > 0 {
@@ -309,24 +321,16 @@ func (a *asyncSend) dropRef() {
 		a.unwatch()
 		a.unwatch = nil
 	}
-	if a.timer != nil {
-		a.timer.Stop()
-		a.timer = nil
-	}
-	if a.declined {
-		a.declined = false
-		a.alone = true
-		if !a.begin(time.Now()) {
-			a.resumeUnsent()
-		}
-		return
-	}
 	if !a.result.Stored() {
 		go a.resume()
 		return
 	}
 	a.p.complete(a.call, a.result, nil)
-	// Clear the asyncSend for the next message, but keep its buffers.
+	a.release()
+}
+
+// release clears the asyncSend for the next message, but keeps its buffers.
+func (a *asyncSend) release() {
 	properties := a.out.header.Properties
 	keys := a.out.keys
 	onAnswer := a.onAnswer

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -128,6 +129,8 @@ type batchPart struct {
 	// topic drops duplicates. A duplicate must go to the broker group that has stored the original, because no other
 	// group can recognize it.
 	home string
+	// encoded holds all of these messages if the option Linger has already encoded them, and is nil otherwise.
+	encoded *batchMemory
 }
 
 // batchKey is what messages must have in common to be sent in one request.
@@ -206,7 +209,7 @@ func (p *Producer) sendPart(ctx context.Context, deadline time.Time, part batchP
 func (p *Producer) sendRequests(ctx context.Context, deadline time.Time, part batchPart, batch []*Message, results []SendResult) *Error {
 	var notDurable *Error
 	for left := part.messages; len(left) > 0; {
-		o, n, err := p.cfg.outgoingBatch(batch, left, time.Now())
+		o, n, err := p.cfg.nextRequest(part, batch, left)
 		if err != nil {
 			return invalid("send batch", err)
 		}
@@ -225,6 +228,14 @@ func (p *Producer) sendRequests(ctx context.Context, deadline time.Time, part ba
 		left = left[n:]
 	}
 	return notDurable
+}
+
+// nextRequest returns the request for the first of the remaining messages of a part, and how many it contains.
+func (c *producerConfig) nextRequest(part batchPart, batch []*Message, remaining []int) (*outgoing, int, error) {
+	if part.encoded != nil && len(remaining) > 1 { // Linger's limit is at most MaxMessageBytes, so all messages fit.
+		return c.batchRequest(part.encoded, batch, remaining, time.Now()), len(remaining), nil
+	}
+	return c.outgoingBatch(batch, remaining, time.Now())
 }
 
 // outgoingBatch encodes the next request of a batch. remaining lists the unsent messages, as indexes into batch. The
@@ -248,38 +259,69 @@ func (c *producerConfig) outgoingBatch(batch []*Message, remaining []int, now ti
 		return o, 1, err
 	}
 	mem := batchMemories.Get().(*batchMemory)
-	ids, properties, body := mem.ids[:0], mem.properties[:0], slices.Grow(mem.body[:0], size)
-	o = &outgoing{topic: c.cluster.fullName(first.Topic), code: protocol.SendBatchMessage, memory: mem}
-	noWait := true
-	for at, i := range remaining[:n] {
-		m := batch[i]
-		noWait = noWait && m.NoWait
-		if at > 0 {
-			ids = append(ids, ',')
-		}
-		begin := len(ids)
-		ids = message.AppendUniqueIDAt(ids, now)
-		properties = appendProperties(properties[:0], m, ids[begin:])
-		body = message.AppendBatchItem(body, message.BatchItem{Flag: m.Flag, Body: m.Body, Properties: properties})
-		if c.traceTopic != "" {
-			o.events = append(o.events, sendEvent(m, string(ids[begin:])))
-		}
+	*mem = mem.emptied()
+	mem.body = slices.Grow(mem.body, size)
+	for _, i := range remaining[:n] {
+		mem.add(batch[i], now)
 	}
-	mem.ids, mem.properties, mem.body = ids, properties, body
-	o.id, o.body, o.header = string(ids), body, c.header(o.topic, now)
-	o.header.Batch = true
-	o.header.Properties = appendProperties(nil, &Message{NoWait: noWait}, message.NewUniqueID())
+	o = c.batchRequest(mem, batch, remaining[:n], now)
+	o.memory = mem
 	return o, n, nil
 }
 
+// batchRequest returns the request for the messages with the given indexes in batch, which are encoded in mem.
+func (c *producerConfig) batchRequest(mem *batchMemory, batch []*Message, indexes []int, now time.Time) *outgoing {
+	o := &outgoing{
+		topic: c.cluster.fullName(batch[indexes[0]].Topic),
+		code:  protocol.SendBatchMessage,
+		id:    string(mem.ids),
+		body:  mem.body,
+	}
+	if c.traceTopic != "" {
+		for at, id := range strings.Split(o.id, ",") {
+			o.events = append(o.events, sendEvent(batch[indexes[at]], id))
+		}
+	}
+	waits := slices.ContainsFunc(indexes, func(i int) bool { return !batch[i].NoWait })
+	o.header = c.header(o.topic, now)
+	o.header.Batch = true
+	o.header.Properties = appendProperties(nil, &Message{NoWait: !waits}, message.NewUniqueID())
+	return o
+}
+
+// itemOverhead is the size of a message in an encoded batch, without its body and its properties.
+const itemOverhead = 22
+
 // itemBytes returns the approximate size of m in an encoded batch.
 func itemBytes(m *Message) int {
-	const withoutContent = 22
-	return withoutContent + len(m.Body) + propertyBytes(m)
+	return itemOverhead + len(m.Body) + propertyBytes(m)
 }
 
 // batchMemory is the memory in which a batch is encoded.
 type batchMemory struct{ body, ids, properties []byte }
+
+// emptied returns the same memory without any messages.
+func (b *batchMemory) emptied() batchMemory {
+	return batchMemory{body: b.body[:0], ids: b.ids[:0], properties: b.properties[:0]}
+}
+
+// add gives a valid message an id, and appends the message to the batch. It returns the copy of the message's body.
+func (b *batchMemory) add(m *Message, now time.Time) []byte {
+	if len(b.ids) > 0 {
+		b.ids = append(b.ids, ',')
+	}
+	begin := len(b.ids)
+	b.ids = message.AppendUniqueIDAt(b.ids, now)
+	b.properties = appendProperties(b.properties[:0], m, b.ids[begin:])
+	if size := itemOverhead + len(m.Body) + len(b.properties); size > cap(b.body)-len(b.body) {
+		// Double the buffer. With the smaller steps of append, earlier copies would keep many old buffers alive.
+		b.body = append(make([]byte, 0, max(2*len(b.body), len(b.body)+size)), b.body...)
+	}
+	b.body = message.AppendBatchItem(b.body, message.BatchItem{Flag: m.Flag, Body: m.Body, Properties: b.properties})
+	const lengthOfProperties = 2 // the bytes between the body and the properties
+	end := len(b.body) - len(b.properties) - lengthOfProperties
+	return b.body[end-len(m.Body) : end : end]
+}
 
 // batchMemories holds the buffers of batches that have been sent, for reuse by later batches.
 var batchMemories = sync.Pool{New: func() any { return new(batchMemory) }}

@@ -3,7 +3,10 @@
 
 package client
 
-import "sync"
+import (
+	"slices"
+	"sync"
+)
 
 // callbackQueue runs the callbacks that the application has passed to SendAsync. A callback that blocks does not delay
 // the other callbacks, yet the queue usually needs only a few goroutines.
@@ -13,24 +16,27 @@ import "sync"
 //   - If the callbacks are fast, the first goroutine finishes them all. The second finds the queue empty, and ends.
 //   - If a callback blocks, the second goroutine runs the waiting callbacks in the same way, and may start a third.
 type callbackQueue struct {
-	report func(*asyncCall)
+	report func(finishedCall)
 
 	// mu guards the fields below.
-	mu          sync.Mutex
-	first, last *asyncCall
+	mu    sync.Mutex
+	calls []finishedCall
+	next  int // the index of the first call whose callback has not started
 	// starting is true from the statement "go q.work()" until the new goroutine begins to run.
 	starting bool
 }
 
-// add appends the callback of a finished send to the queue. It does not block.
-func (q *callbackQueue) add(c *asyncCall) {
+// maxIdleCallbacks limits the capacity that an empty callbackQueue keeps.
+const maxIdleCallbacks = 2048
+
+// add appends the callbacks of finished sends to the queue. It does not block.
+func (q *callbackQueue) add(calls ...finishedCall) {
 	q.mu.Lock()
-	if q.first == nil {
-		q.first = c
-	} else {
-		q.last.next = c
+	if q.next > len(q.calls)/2 { // Reuse the front, so that a queue that is never empty does not grow forever.
+		q.calls = slices.Delete(q.calls, 0, q.next)
+		q.next = 0
 	}
-	q.last = c
+	q.calls = append(q.calls, calls...)
 	q.unlockAndStartGoroutine()
 }
 
@@ -39,7 +45,7 @@ func (q *callbackQueue) add(c *asyncCall) {
 //
 // If a goroutine is already starting (q.starting), no second one is needed. That goroutine will find the callbacks.
 func (q *callbackQueue) unlockAndStartGoroutine() {
-	start := q.first != nil && !q.starting
+	start := q.next < len(q.calls) && !q.starting
 	q.starting = q.starting || start
 	q.mu.Unlock()
 	if start {
@@ -50,12 +56,17 @@ func (q *callbackQueue) unlockAndStartGoroutine() {
 func (q *callbackQueue) work() {
 	q.mu.Lock()
 	q.starting = false
-	for q.first != nil {
-		c := q.first
-		q.first = c.next
+	for q.next < len(q.calls) {
+		c := q.calls[q.next]
+		q.next++
 		q.unlockAndStartGoroutine()
 		q.report(c)
 		q.mu.Lock()
+	}
+	q.calls = emptied(q.calls)
+	q.next = 0
+	if cap(q.calls) > maxIdleCallbacks {
+		q.calls = nil
 	}
 	q.mu.Unlock()
 }

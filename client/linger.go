@@ -45,7 +45,7 @@ type openBatch struct {
 // been sent, another batch reuses this memory.
 type lingering struct {
 	copies   []Message
-	bodies   []byte // the buffer that holds the bodies of the copied messages
+	encoded  batchMemory // the messages as the body of a request; the bodies of the copies point into it
 	messages []*Message
 	calls    []lingeringCall
 
@@ -61,7 +61,7 @@ var lingerings = sync.Pool{New: func() any { return new(lingering) }}
 // lingeringCall is a call of SendAsync that waits for its result while its message is in a batch. The producer collects
 // such batches if the option Linger is set.
 type lingeringCall struct {
-	call  *asyncCall
+	call  asyncCall
 	index int
 	// unwatch stops watching the context of the send. It is nil if the context can never be canceled.
 	//
@@ -72,28 +72,22 @@ type lingeringCall struct {
 
 // keep adds a deep copy of m to the messages of the batch, and returns the copy's index in l.copies.
 func (l *lingering) keep(m *Message) int {
-	if cap(l.bodies)-len(l.bodies) < len(m.Body) {
-		// Allocate a new buffer for this body and later ones. The bodies of earlier messages stay in the old buffer, so
-		// they need not be copied.
-		l.bodies = make([]byte, 0, max(min(2*cap(l.bodies), maxPooledBytes), len(m.Body)))
-	}
-	i, from := len(l.copies), len(l.bodies)
+	i := len(l.copies)
 	l.copies = append(l.copies, *m)
-	l.bodies = append(l.bodies, m.Body...)
 	own := &l.copies[i]
-	own.Body = l.bodies[from:]
+	own.Body = l.encoded.add(m, time.Now())
 	own.Keys = slices.Clone(m.Keys)
 	own.Properties = maps.Clone(m.Properties)
 	return i
 }
 
 func (l *lingering) release() {
-	if cap(l.bodies) > maxPooledBytes {
+	if cap(l.encoded.body) > maxPooledBytes {
 		return
 	}
 	*l = lingering{
 		copies:       emptied(l.copies),
-		bodies:       l.bodies[:0],
+		encoded:      l.encoded.emptied(),
 		messages:     emptied(l.messages),
 		calls:        emptied(l.calls),
 		resultBuffer: emptied(l.resultBuffer),
@@ -117,7 +111,11 @@ func (o *openBatches) add(ctx context.Context, m *Message, c *asyncCall) (*openB
 	if err := ctx.Err(); err != nil {
 		return nil, 0, wrap(opSend(m), "", err)
 	}
-	key, err := o.p.keyOf(ctx, time.Now().Add(o.p.cfg.sendTimeout), m)
+	var deadline time.Time
+	if o.p.cfg.selectsQueue(m) {
+		deadline = time.Now().Add(o.p.cfg.sendTimeout)
+	}
+	key, err := o.p.keyOf(ctx, deadline, m)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -148,7 +146,7 @@ func (o *openBatches) add(ctx context.Context, m *Message, c *asyncCall) (*openB
 	if c == nil {
 		b.awaited = true
 	} else {
-		b.calls = append(b.calls, lingeringCall{call: c, index: i, unwatch: o.watch(b, c)})
+		b.calls = append(b.calls, lingeringCall{call: *c, index: i, unwatch: o.watch(b, *c)})
 	}
 	b.part.messages = append(b.part.messages, i)
 	if b.size >= o.p.cfg.lingerBytes || o.closing {
@@ -159,7 +157,7 @@ func (o *openBatches) add(ctx context.Context, m *Message, c *asyncCall) (*openB
 
 // watch arranges for the callback in c to get an error as soon as c.ctx ends. It returns the stop function of
 // context.AfterFunc, which ends the watching. It returns nil if the context can never be canceled.
-func (o *openBatches) watch(b *openBatch, c *asyncCall) (unwatch func() bool) {
+func (o *openBatches) watch(b *openBatch, c asyncCall) (unwatch func() bool) {
 	if c.ctx.Done() == nil {
 		return nil
 	}
@@ -219,11 +217,16 @@ func (b *openBatch) send(p *Producer) {
 	}
 	b.sendOrHalve(p, time.Now().Add(p.cfg.sendTimeout), b.part.messages)
 	close(b.done)
-	for _, c := range b.calls {
-		if c.unwatch == nil || c.unwatch() {
-			res, err := b.result(c.index)
-			p.complete(c.call, res, err)
+	var buffer [16]finishedCall
+	for calls := range slices.Chunk(b.calls, len(buffer)) {
+		finished := buffer[:0]
+		for _, c := range calls {
+			if c.unwatch == nil || c.unwatch() {
+				res, err := b.result(c.index)
+				finished = append(finished, finishedCall{c.call, res, err})
+			}
 		}
+		p.completeAll(finished)
 	}
 	b.release()
 	b.lingering = nil
@@ -235,7 +238,11 @@ func (b *openBatch) send(p *Producer) {
 // sendOrHalve then splits the batch in two and calls itself for each half, so that in the end only the bad messages
 // fail.
 func (b *openBatch) sendOrHalve(p *Producer, deadline time.Time, indexes []int) {
-	err := p.sendPart(context.Background(), deadline, batchPart{batchKey: b.part.batchKey, messages: indexes}, b.messages, b.results)
+	part := batchPart{batchKey: b.part.batchKey, messages: indexes}
+	if len(indexes) == len(b.messages) {
+		part.encoded = &b.encoded
+	}
+	err := p.sendPart(context.Background(), deadline, part, b.messages, b.results)
 	if err == nil {
 		return
 	}

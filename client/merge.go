@@ -18,8 +18,6 @@ package client
 
 import (
 	"context"
-	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -41,24 +39,6 @@ type merger struct {
 	written chan struct{}
 }
 
-// outbox holds the messages for one topic that wait to be combined into shared (merged) requests. A topic gets its
-// outbox when one of its brokers first announces that it accepts merged requests.
-//
-// A message that cannot be merged passes through the outbox too. If it were written directly to the connection, it
-// could overtake an earlier message that is still waiting in the outbox.
-type outbox struct {
-	// offers and waiting are guarded by merger.mu.
-	//
-	// offers records which broker groups have announced that they accept merged requests. The key is the group's name.
-	// The value is the id of the connection on which the announcement arrived.
-	offers  map[string]uint64
-	waiting []*asyncSend
-
-	// These fields are used only by the merger's goroutine.
-	writing []*asyncSend
-	shares  queueShares
-}
-
 // maxOutboxes limits the number of topics for which the merger keeps an outbox (a list of messages that wait to be
 // merged). Without a limit, a producer that keeps sending to new topics would use more and more memory.
 //
@@ -71,7 +51,8 @@ const maxOutboxes = 4096
 //
 // If the connection has already closed, the caller may pass a nil conn, and noteOffer does nothing.
 func (m *merger) noteOffer(topic string, q Queue, conn *remoting.Conn, resp *remoting.Command) {
-	if _, offers := resp.Fields.Get(multisend.FieldOffer); !offers || conn == nil || !multisend.MergeableTopic(topic) {
+	limit := multisend.Offered(resp.Fields)
+	if limit == 0 || conn == nil || !multisend.MergeableTopic(topic) {
 		return
 	}
 	m.mu.Lock()
@@ -89,10 +70,10 @@ func (m *merger) noteOffer(topic string, q Queue, conn *remoting.Conn, resp *rem
 			// its messages to their connections.
 			clear(m.outboxes)
 		}
-		box = &outbox{offers: map[string]uint64{}}
+		box = &outbox{offers: map[string]offer{}, open: map[string]*mergedRequest{}}
 		m.outboxes[topic] = box
 	}
-	box.offers[q.Broker] = conn.ID()
+	box.offers[q.Broker] = offer{conn: conn.ID(), bytes: limit}
 }
 
 // withdrawOffer stops merging the outbox's messages for a broker group that has declined a merged request. Merging
@@ -115,18 +96,27 @@ func (m *merger) add(a *asyncSend) bool {
 	if box == nil {
 		return false
 	}
-	if box.offers[a.queue.Broker] != a.trip.conn.ID() {
-		a.alone = true
-	}
 	if len(box.waiting) == 0 {
 		m.ready = append(m.ready, box)
 	}
-	box.waiting = append(box.waiting, a)
+	box.add(a)
 	if !m.running {
 		m.running = true
 		go m.run()
 	}
 	return true
+}
+
+// extendBurst adds a message that may go to any queue to the current burst of its topic. It returns false if there is
+// none that can take the message. The caller must then choose a queue.
+func (m *merger) extendBurst(a *asyncSend) bool {
+	if !m.offered.Load() || a.call.ctx.Err() != nil {
+		return false
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	box := m.outboxes[a.out.topic]
+	return box != nil && box.extendBurst(a)
 }
 
 // busy reports whether some messages may not have been written to their connections yet.
@@ -192,7 +182,7 @@ func (m *merger) takeReady(boxes []*outbox) (ready []*outbox, written chan struc
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, box := range m.ready {
-		box.waiting, box.writing = box.writing, box.waiting
+		box.take()
 	}
 	boxes = append(boxes, m.ready...)
 	m.ready = m.ready[:0]
@@ -200,46 +190,6 @@ func (m *merger) takeReady(boxes []*outbox) (ready []*outbox, written chan struc
 	written = m.written
 	m.written = nil
 	return boxes, written
-}
-
-// write adds the messages in b.writing to the buffers of their connections. It appends these connections to conns.
-func (b *outbox) write(conns []*remoting.Conn) []*remoting.Conn {
-	b.shares.gather(b.writing)
-	slices.SortStableFunc(b.writing, func(x, y *asyncSend) int { return strings.Compare(x.queue.Broker, y.queue.Broker) })
-	for rest := b.writing; len(rest) > 0; {
-		if conn := rest[0].trip.conn; len(conns) == 0 || conns[len(conns)-1] != conn {
-			conns = append(conns, conn)
-		}
-		n := mergeable(rest)
-		if n == 1 {
-			rest[0].writeAlone()
-		} else {
-			writeMerged(b, rest[:n])
-		}
-		rest = rest[n:]
-	}
-	b.writing = emptied(b.writing)
-	return conns
-}
-
-// mergeable returns how many messages at the front of the slice can share one request. They must go to the same broker
-// over the same connection, and fit within the size limits of a request. The result is at least 1.
-func mergeable(sends []*asyncSend) int {
-	first := sends[0]
-	size := 0
-	for n, a := range sends {
-		m := a.message()
-		size += m.Size()
-		fits := n < multisend.MaxMessages && size <= multisend.MaxBytes
-		sameWay := a.trip.conn == first.trip.conn && a.queue.Broker == first.queue.Broker
-		// Do not mix messages with and without NoWait. All messages of a request share one response, so those with
-		// NoWait could have to wait until the others are flushed to disk.
-		similar := sameWay && a.noWait == first.noWait
-		if !fits || !similar || a.alone || !m.Mergeable() {
-			return max(n, 1)
-		}
-	}
-	return len(sends)
 }
 
 // mergeSendsFrom is how many calls of Send must be in progress before the producer starts to combine their messages
@@ -259,10 +209,10 @@ func (p *Producer) mergesSend(concurrent int) bool {
 
 // sendMerged sends m like SendAsync, so that it can share a request with other messages, and waits for the result.
 func (p *Producer) sendMerged(ctx context.Context, m *Message) (SendResult, error) {
-	c := &asyncCall{ctx: ctx, finished: make(chan struct{})}
+	c := asyncCall{ctx: ctx, finished: make(chan finishedCall, 1)}
 	if failed := p.sendUnbatched(c, m); failed != nil {
 		return SendResult{}, failed
 	}
-	<-c.finished
-	return c.result, c.err
+	finished := <-c.finished
+	return finished.result, finished.err
 }

@@ -36,11 +36,13 @@ func Burst(t *testing.T, p *Producer, send func()) {
 }
 
 // storedWithOffer answers a single send like a broker that accepts merged requests.
-func storedWithOffer(x *remoting.Exchange) {
+func storedWithOffer(x *remoting.Exchange) { answerWithOffer(x, "1") }
+
+func answerWithOffer(x *remoting.Exchange, offer string) {
 	var h protocol.SendRequest
 	_ = h.DecodeV2(x.Request.Fields)
 	resp := &remoting.Command{Header: &protocol.SendResponse{MessageID: []byte("single"), QueueID: h.QueueID}}
-	resp.Fields.Add(multisend.FieldOffer, "1")
+	resp.Fields.Add(multisend.FieldOffer, offer)
 	x.ReplyTo().Send(resp)
 }
 
@@ -308,7 +310,7 @@ func TestMergingKeepsQueuesOfKeysAndOrder(t *testing.T) {
 		for i, m := range messages {
 			m.ShardingKey = fmt.Sprint("key", i%3)
 		}
-		messages[2].Body = append(messages[2].Body, make([]byte, multisend.MaxBytes)...)
+		messages[2].Body = append(messages[2].Body, make([]byte, multisend.BaseBytes)...)
 		messages[5].NoWait = true
 		messages[6].NoWait = true
 		messages[7].Properties = map[string]string{"note": message.PropMultiDispatch}
@@ -390,12 +392,16 @@ func TestBurstInClusterWithEarlierRelease(t *testing.T) {
 		s.all(protocol.SendMessages, resultsByBody(nil))
 		p := connectedProducer(t, s)
 		sendBurst(t, p, numberedMessages(8)...)
-		byBroker := map[string]int{}
-		for _, o := range sendBurst(t, p, numberedMessages(8)...) {
-			byBroker[fmt.Sprint(o.Queue.Broker, " merged: ", o.OffsetID == "merged")]++
+		// The old broker gets its share of the messages, give or take one burst for each queue of the other broker.
+		for range 200 {
+			sendBurst(t, p, numberedMessages(8)...)
 		}
-		if got := fmt.Sprint(byBroker); got != "map[new merged: true:4 old merged: false:4]" {
-			t.Error(got)
+		singles := len(s.brokers["old"].requests(protocol.SendMessageV2))
+		if singles < 804-16 || singles > 804+16 || len(s.brokers["old"].requests(protocol.SendMessages)) > 0 {
+			t.Errorf("the old broker got %d of 1608 messages singly: %s", singles, s.brokers["old"].sentBodies())
+		}
+		if merged := len(s.brokers["new"].requests(protocol.SendMessages)); merged < 50 {
+			t.Errorf("the new broker got only %d merged requests", merged)
 		}
 	})
 }

@@ -8,72 +8,184 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/multisend"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/trace"
 )
 
-// mergedRequest is a request that carries the messages of several sends and waits for its response. Only the first
-// attempt of a send can be part of a merged request.
+// mergedRequest is a request that collects the messages of several sends, and then waits for its response. Only the
+// first attempt of a send can be part of a merged request. If no second message arrives, an ordinary request is sent.
+//
+// Thousands of asyncSends would not fit into the processor's caches. So the request keeps only a small mergedSend for
+// each message, and creates an asyncSend again if the message fails.
 type mergedRequest struct {
-	p      *Producer
-	box    *outbox
-	addr   string
-	header multisend.Header
-	// sends[i] is the send of the request's message i, or nil once that send has an outcome. The broker's response, a
-	// cancellation and a timeout can race to set the outcome. Each calls Swap(nil), so only the first gets the send.
-	sends []atomic.Pointer[asyncSend]
+	box *outbox
+	// first is the send of the first message. Once there are more, it holds what they have in common, such as the
+	// route, the topic and the connection.
+	first *asyncSend
+	room  int // the number of bytes that are left for further messages
+
+	*mergedSends // nil while there is only one message
+
+	// The response, a cancellation and a timeout can race to set the outcome of a message. mu guards the request from
+	// the time it is written until ended is true. After that, only the goroutine that has ended it may use it.
+	mu    sync.Mutex
+	ended bool
 }
+
+// mergedSends holds the messages of a request. A later request reuses this memory.
+type mergedSends struct {
+	sends      []mergedSend
+	properties []byte        // holds the properties of the messages
+	watches    []func() bool // each stops a timer, or the watching of a context
+}
+
+var mergedSendsPool = sync.Pool{New: func() any { return new(mergedSends) }}
+
+// mergedSend holds the parts of an asyncSend that differ between the messages of a request.
+type mergedSend struct {
+	call     asyncCall
+	message  multisend.Message
+	id       string
+	events   []trace.Event
+	begin    time.Time
+	timeout  time.Duration // the length of the first attempt
+	selected bool          // whether a sharding key has selected the queue
+	detached bool          // whether the send has left the request
+}
+
+func (s *mergedSend) deadline() time.Time { return s.begin.Add(s.timeout) }
 
 // mergeBuffer is the reusable memory in which a request is encoded, or a response is decoded.
 type mergeBuffer struct {
-	body    []byte
-	results []multisend.Result
+	body     []byte
+	results  []multisend.Result
+	finished []finishedCall
 }
 
 var mergeBuffers = sync.Pool{New: func() any { return new(mergeBuffer) }}
 
-// writeMerged adds one request with the given sends to the write buffer of their connection. It does not block.
-func writeMerged(box *outbox, sends []*asyncSend) {
-	first := sends[0]
-	r := &mergedRequest{
-		p:    first.p,
-		box:  box,
-		addr: first.trip.addr,
-		header: multisend.Header{
-			ProducerGroup: first.out.header.ProducerGroup,
-			Topic:         first.out.header.Topic,
-			BrokerName:    readOnly(first.queue.Broker),
+// accepts reports whether a message for the same broker and connection can join the request.
+func (r *mergedRequest) accepts(a *asyncSend) bool {
+	// Do not mix messages with and without NoWait. All messages of a request share one response, so those with NoWait
+	// could have to wait until the others are flushed to disk.
+	return !a.alone && a.mergedSize <= r.room && a.route == r.first.route && a.noWait == r.first.noWait
+}
+
+// add adds a further message to the request, and releases a.
+func (r *mergedRequest) add(a *asyncSend) {
+	if r.mergedSends == nil {
+		r.mergedSends = mergedSendsPool.Get().(*mergedSends)
+		r.keep(r.first)
+	}
+	r.keep(a)
+	r.room -= a.mergedSize
+	if len(r.sends) == multisend.MaxMessages {
+		r.room = 0
+	}
+	a.release()
+}
+
+// keep appends the message of a to r.sends. mergedRequest.detach does the reverse.
+func (r *mergedRequest) keep(a *asyncSend) {
+	h := &a.out.header
+	from := len(r.properties)
+	r.properties = append(r.properties, h.Properties...)
+	r.sends = append(r.sends, mergedSend{
+		call: a.call,
+		message: multisend.Message{
+			QueueID:       int32(a.queue.ID),
+			SysFlag:       h.SysFlag,
+			Flag:          h.Flag,
+			BornTimestamp: h.BornTimestamp,
+			Properties:    r.properties[from:],
+			Body:          a.out.body,
 		},
-		sends: make([]atomic.Pointer[asyncSend], len(sends)),
+		id:       a.out.id,
+		events:   a.out.events,
+		begin:    a.trip.begin,
+		timeout:  a.attemptDeadline.Sub(a.trip.begin),
+		selected: a.selected != Queue{},
+	})
+}
+
+// detach takes a message out of the request, and returns it as a send that waits only for its outcome. The caller must
+// give it one, for example by calling asyncSend.answered.
+func (r *mergedRequest) detach(s *mergedSend) *asyncSend {
+	s.detached = true
+	first := r.first
+	a := newAsyncSend()
+	a.p = first.p
+	a.call = s.call
+	a.route = first.route
+	a.firstAttempt = first.firstAttempt
+	a.queue.ID = int(s.message.QueueID)
+	a.trip.begin = s.begin
+	a.deadline = s.begin.Add(a.p.cfg.sendTimeout)
+	a.attemptDeadline = s.deadline()
+	a.refs.Store(1)
+	a.out = outgoing{
+		topic:  first.out.topic,
+		code:   first.out.code,
+		header: a.p.cfg.header(first.out.topic, s.begin),
+		id:     s.id,
+		body:   s.message.Body,
+		events: s.events,
+		async:  s.call.finished == nil,
+	}
+	a.out.header.SysFlag = s.message.SysFlag
+	a.out.header.Flag = s.message.Flag
+	a.out.header.Properties = slices.Clone(s.message.Properties)
+	if s.selected {
+		a.selected = a.queue
+	} else if a.route.Dedup {
+		a.out.home = a.queue.Broker
+	}
+	return a
+}
+
+// detachAll detaches those of the sends that are still in the request, and calls f with each.
+func (r *mergedRequest) detachAll(sends []mergedSend, f func(*asyncSend)) {
+	for i := range sends {
+		if s := &sends[i]; !s.detached {
+			f(r.detach(s))
+		}
+	}
+}
+
+// write adds the request to the write buffer of its connection. It does not block.
+func (r *mergedRequest) write() {
+	first := r.first
+	if r.mergedSends == nil {
+		first.writeAlone()
+		return
 	}
 	buffer := mergeBuffers.Get().(*mergeBuffer)
 	defer mergeBuffers.Put(buffer)
 	buffer.body = buffer.body[:0]
 	deadline := first.attemptDeadline
-	for i, a := range sends {
-		m := a.message()
-		buffer.body = multisend.AppendMessage(buffer.body, &m)
-		a.refs.Store(2)
-		r.sends[i].Store(a)
-		if a.attemptDeadline.After(deadline) {
-			deadline = a.attemptDeadline
+	for i := range r.sends {
+		s := &r.sends[i]
+		buffer.body = multisend.AppendMessage(buffer.body, &s.message)
+		if own := s.deadline(); own.After(deadline) {
+			deadline = own
 		}
 	}
-	req := &remoting.Command{Code: protocol.SendMessages, Header: &r.header, Body: buffer.body}
-	if _, err := first.trip.conn.Begin(r.p.cfg.cluster.credentials.sign(req), deadline, r.answered); err != nil {
-		for _, a := range sends {
-			a.resumeUnsent()
-		}
-		return
-	}
-	for i, a := range sends {
-		r.watch(i, a, deadline)
-		a.dropRef()
+	// No send may end before this point, because the application could then overwrite a body that is being copied.
+	r.watch(deadline)
+	req := &remoting.Command{Code: protocol.SendMessages, Body: buffer.body, Header: &multisend.Header{
+		ProducerGroup: first.out.header.ProducerGroup,
+		Topic:         first.out.header.Topic,
+		BrokerName:    readOnly(first.queue.Broker),
+	}}
+	if _, err := first.trip.conn.Begin(first.p.cfg.cluster.credentials.sign(req), deadline, r.answered); err != nil {
+		r.end()
+		r.detachAll(r.sends, (*asyncSend).resumeUnsent)
+		r.release()
 	}
 }
 
@@ -85,29 +197,84 @@ func writeMerged(box *outbox, sends []*asyncSend) {
 //   - A message with a deadline at 900 ms would fail 100 ms late. That exceeds deadlineSlack, so it gets its own timer.
 const deadlineSlack = 10 * time.Millisecond
 
-// watch makes message i fail as soon as its context ends or its attempt times out, even if the other messages of the
+// watch makes each message fail as soon as its context ends or its attempt times out, even if the other messages of the
 // request keep waiting. requestDeadline is the time at which the whole request times out.
-func (r *mergedRequest) watch(i int, a *asyncSend, requestDeadline time.Time) {
-	if ctx := a.call.ctx; ctx.Done() != nil {
-		a.unwatch = context.AfterFunc(ctx, func() { r.fail(i, ctx.Err()) })
+func (r *mergedRequest) watch(requestDeadline time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	// Consecutive messages whose contexts end together share one watch.
+	for rest := r.sends; len(rest) > 0; {
+		ctx := rest[0].call.ctx
+		done := ctx.Done()
+		n := 1
+		for n < len(rest) && rest[n].call.ctx.Done() == done {
+			n++
+		}
+		if sends := rest[:n]; done != nil {
+			r.watches = append(r.watches, context.AfterFunc(ctx, func() { r.fail(sends, ctx.Err()) }))
+		}
+		rest = rest[n:]
 	}
 	// A message whose deadline is close to that of the request needs no timer. It times out together with the request.
-	if requestDeadline.Sub(a.attemptDeadline) > deadlineSlack {
-		a.timer = time.AfterFunc(time.Until(a.attemptDeadline), func() { r.fail(i, remoting.ErrTimeout) })
+	// Likewise, the messages just before one with a timer share that timer.
+	for rest := r.sends; len(rest) > 0; {
+		from := len(rest) - 1
+		deadline := rest[from].deadline()
+		if rest[from].mayTimeOutAt(requestDeadline) {
+			rest = rest[:from]
+			continue
+		}
+		for from > 0 && rest[from-1].mayTimeOutAt(deadline) {
+			from--
+		}
+		sends := rest[from:]
+		timer := time.AfterFunc(time.Until(deadline), func() { r.fail(sends, remoting.ErrTimeout) })
+		r.watches = append(r.watches, timer.Stop)
+		rest = rest[:from]
 	}
 }
 
-// fail makes the attempt to send message i fail with the given cause. It does nothing if a response, a timeout or a
-// cancellation has already ended that attempt. The request is not withdrawn, so the broker may still store the message.
-func (r *mergedRequest) fail(i int, cause error) {
-	if a := r.sends[i].Swap(nil); a != nil {
-		a.answered(nil, fmt.Errorf("%s: %w", r.addr, cause))
+// mayTimeOutAt reports whether t is the deadline of the attempt, or at most deadlineSlack later.
+func (s *mergedSend) mayTimeOutAt(t time.Time) bool {
+	late := t.Sub(s.begin) - s.timeout
+	return late >= 0 && late <= deadlineSlack
+}
+
+// fail makes the attempts of some sends fail with the given cause, unless they have already ended. The request is not
+// withdrawn, so the broker may still store the messages.
+func (r *mergedRequest) fail(sends []mergedSend, cause error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.ended {
+		err := fmt.Errorf("%s: %w", r.first.trip.addr, cause)
+		r.detachAll(sends, func(a *asyncSend) { a.answered(nil, err) })
 	}
+}
+
+// end keeps cancellations and timeouts away from the remaining messages. The caller must give each of them an outcome.
+func (r *mergedRequest) end() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.ended = true
+	for _, stop := range r.watches {
+		stop()
+	}
+}
+
+// release makes the memory of a request that has ended available to later requests.
+func (r *mergedRequest) release() {
+	r.first.release()
+	r.sends = emptied(r.sends)
+	r.watches = emptied(r.watches)
+	r.properties = r.properties[:0]
+	mergedSendsPool.Put(r.mergedSends)
 }
 
 // answered is the callback that receives the response to the request, or its error. It must not block. resp is valid
 // only during the call.
 func (r *mergedRequest) answered(resp *remoting.Command, err error) {
+	r.end()
+	defer r.release()
 	switch {
 	case err == nil && resp.Code == protocol.Success:
 		r.passResults(resp)
@@ -118,22 +285,10 @@ func (r *mergedRequest) answered(resp *remoting.Command, err error) {
 		//     master.
 		//  2. A failover elects a new master.
 		//  3. The new master runs an earlier release, which has no merged requests.
-		r.p.merger.withdrawOffer(r.box, string(r.header.BrokerName))
-		r.each(func(_ int, a *asyncSend) { a.decline() })
+		r.first.p.merger.withdrawOffer(r.box, r.first.queue.Broker)
+		r.detachAll(r.sends, (*asyncSend).repeatAlone)
 	default:
-		r.each(func(_ int, a *asyncSend) { a.answered(resp, err) })
-	}
-}
-
-// each calls f for every send in r.sends that is still waiting for its result. i is the send's index in r.sends.
-//
-// A send is removed from r.sends before f gets it, so a timeout or a cancellation can no longer reach it. Therefore f
-// must give the send an outcome, for example by calling a.answered or a.decline.
-func (r *mergedRequest) each(f func(i int, a *asyncSend)) {
-	for i := range r.sends {
-		if a := r.sends[i].Swap(nil); a != nil {
-			f(i, a)
-		}
+		r.detachAll(r.sends, func(a *asyncSend) { a.answered(resp, err) })
 	}
 }
 
@@ -145,21 +300,29 @@ func (r *mergedRequest) passResults(resp *remoting.Command) {
 	results := buffer.results
 	defer clear(results)
 	if err := multisend.DecodeResults(results, resp.Fields, resp.Body); err != nil {
-		r.each(func(_ int, a *asyncSend) { a.answered(nil, err) })
+		r.detachAll(r.sends, func(a *asyncSend) { a.answered(nil, err) })
 		return
 	}
-	r.p.s.noteForwarded(r.addr, resp)
+	first := r.first
+	first.p.s.noteForwarded(first.trip.addr, resp)
 	now := time.Now()
-	r.each(func(i int, a *asyncSend) {
-		result := &results[i]
-		switch {
+	for i := range r.sends {
+		s := &r.sends[i]
+		// Let first stand for this message, which saves detaching it if it is stored.
+		first.out.id = s.id
+		first.out.events = s.events
+		first.trip.begin = s.begin
+		switch result := &results[i]; {
+		case s.detached:
 		case result.Code == multisend.Declined:
-			a.decline()
-		case result.Code == protocol.Success && a.setResult(resp, &result.Header, now):
-			a.dropRef()
+			r.detach(s).repeatAlone()
+		case result.Code == protocol.Success && first.setResult(resp, &result.Header, now):
+			buffer.finished = append(buffer.finished, finishedCall{asyncCall: s.call, result: first.result})
 		default:
 			single := remoting.Command{Code: result.Code, Remark: result.Remark, Fields: header.Collect(&result.Header)}
-			a.answered(&single, nil)
+			r.detach(s).answered(&single, nil)
 		}
-	})
+	}
+	first.p.completeAll(buffer.finished)
+	buffer.finished = emptied(buffer.finished)
 }

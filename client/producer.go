@@ -610,10 +610,15 @@ func opQueue(q Queue) string { return "send to queue " + q.String() }
 //  3. Any broker other than that of the previous attempt.
 //  4. Any broker.
 func (p *Producer) pick(r *route.Route, tried []string) Queue {
+	return p.pickAt(p.rotation.count(r.Topic), r, tried)
+}
+
+// pickAt is like pick, for a turn of round robin that the caller has taken.
+func (p *Producer) pickAt(turn uint32, r *route.Route, tried []string) Queue {
 	isNew := func(b string) bool { return !slices.Contains(tried, b) }
 	isHealthy := func(b string) bool { return isNew(b) && (p.cfg.faults == nil || p.cfg.faults.Available(b)) }
 	isOther := func(b string) bool { return len(tried) == 0 || b != tried[len(tried)-1] }
-	return queueOf(p.rotation.next(r.Topic, r.Write, isHealthy, isNew, isOther))
+	return queueOf(queueAt(turn, r.Write, isHealthy, isNew, isOther))
 }
 
 // route returns the route of a topic. The result has at least one writable queue. If the topic does not exist yet, the

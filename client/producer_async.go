@@ -35,11 +35,9 @@ import (
 // messages without a sharding key go to the same queue.
 func (p *Producer) SendAsync(ctx context.Context, m *Message, done func(SendResult, error)) {
 	ctx, m = p.cfg.tracers.sendStart(ctx, m)
-	c := asyncCalls.Get().(*asyncCall)
-	c.ctx, c.done, c.traced, c.period = ctx, done, m != nil, p.inFlight.add()
+	c := asyncCall{ctx: ctx, done: done, traced: m != nil, period: p.inFlight.add()}
 	if err := p.inFlight.begin(ctx); err != nil {
-		c.err = wrap(opSend(m), "", err)
-		p.callbacks.add(c)
+		p.callbacks.add(finishedCall{asyncCall: c, err: wrap(opSend(m), "", err)})
 	} else if failed := p.beginAsync(c, m); failed != nil {
 		p.complete(c, SendResult{}, failed)
 	}
@@ -51,7 +49,7 @@ func (p *Producer) SendAsync(ctx context.Context, m *Message, done func(SendResu
 //
 // Once Close has begun, beginAsync refuses the message. For a message that was accepted, Close waits until its callback
 // has returned.
-func (p *Producer) beginAsync(c *asyncCall, m *Message) *Error {
+func (p *Producer) beginAsync(c asyncCall, m *Message) *Error {
 	if !p.register() {
 		return p.closedError(m)
 	}
@@ -59,7 +57,7 @@ func (p *Producer) beginAsync(c *asyncCall, m *Message) *Error {
 	if !p.lingers(m) {
 		return p.sendUnbatched(c, m)
 	}
-	_, _, failed := p.batches.add(c.ctx, m, c)
+	_, _, failed := p.batches.add(c.ctx, m, &c)
 	return failed
 }
 

@@ -235,7 +235,7 @@ func TestOnlyClientsThatAskGetTheOfferToMerge(t *testing.T) {
 	t.Parallel()
 	r := start(t)
 	fields := sendExt(r.topic(), nil).fields()
-	for flag, want := range map[int32]string{0: "", multisend.FlagAsk: "1"} {
+	for flag, want := range map[int32]string{0: "", multisend.FlagAsk: "245760"} {
 		a := r.callAt(r.addr, &remoting.Command{Code: protocol.SendMessageV2, Flag: flag, Fields: fields, Body: []byte("x")})
 		if a.Code != protocol.Success || a.ext(multisend.FieldOffer) != want {
 			t.Errorf("flag %d: code %d, offer %q", flag, a.Code, a.ext(multisend.FieldOffer))

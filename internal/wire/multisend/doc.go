@@ -9,7 +9,7 @@
 // A merged request is one SEND_MESSAGES request. It differs from a batch: each message has its own queue, system flags,
 // born time and result. The broker stores each message as if it had come in its own SEND_MESSAGE_V2 request.
 //
-// An offer is a broker's signal that it accepts merged requests. A client gets the offer in two steps:
+// An offer is a broker's signal that it accepts merged requests up to some size. A client gets it in two steps:
 //  1. The client sets [FlagAsk] in an ordinary send request.
 //  2. The broker adds [FieldOffer] to the response. Java brokers and Goddard 1.0 ignore the flag, and add nothing.
 //

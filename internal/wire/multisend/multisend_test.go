@@ -43,7 +43,7 @@ func TestRequestLimits(t *testing.T) {
 		"the most messages":  {encode(make([]Message, MaxMessages)...), ""},
 		"one message more":   {encode(make([]Message, MaxMessages+1)...), "at most 512"},
 		"the most bytes":     {encode(Message{Body: make([]byte, MaxBytes-messageHead)}), ""},
-		"one byte more":      {encode(Message{Body: make([]byte, MaxBytes-messageHead+1)}), "at most 61440"},
+		"one byte more":      {encode(Message{Body: make([]byte, MaxBytes-messageHead+1)}), "at most 245760"},
 		"no body":            {nil, "at least one message"},
 		"no message":         {[]byte{version}, "at least one message"},
 		"another version":    {append([]byte{2}, encode(example)[1:]...), "the byte 1"},

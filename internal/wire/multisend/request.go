@@ -8,6 +8,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -28,10 +29,32 @@ const (
 const (
 	// MaxMessages is the largest number of messages in a request.
 	MaxMessages = 512
-	// MaxBytes is the largest total Message.Size of the messages in a request. With its header, a request then fits
+	// BaseBytes is the total Message.Size that every offer allows in a request. With its header, such a request fits
 	// into the usual read buffer of a connection, which has 64 KiB.
-	MaxBytes = 60 << 10
+	BaseBytes = 60 << 10
+	// MaxBytes is the largest total Message.Size that a broker can offer. With its header, such a request fits into the
+	// largest read buffer, which has 256 KiB.
+	MaxBytes = 240 << 10
 )
+
+// Offer returns the header fields with which a broker offers merged requests of up to limit bytes.
+func Offer(limit int) header.Fields {
+	return header.Fields{{Key: []byte(FieldOffer), Value: []byte(strconv.Itoa(limit))}}
+}
+
+// Offered returns how many bytes of messages the fields of a response allow in a merged request. The result is 0 if
+// there is no offer, and otherwise between BaseBytes and MaxBytes.
+func Offered(f header.Fields) int {
+	value, ok := f.Get(FieldOffer)
+	if !ok {
+		return 0
+	}
+	limit, err := strconv.Atoi(string(value))
+	if err != nil || limit < BaseBytes { // Goddard 1.1 sends the value 1.
+		return BaseBytes
+	}
+	return min(limit, MaxBytes)
+}
 
 // These are the names of the header fields.
 const (

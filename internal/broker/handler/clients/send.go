@@ -20,9 +20,10 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/produce"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
-	"github.com/goddard-mq/goddard/internal/wire/multisend"
+	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -31,6 +32,7 @@ type SendHandler struct {
 	Gate        router.Gate
 	Sender      *produce.Sender
 	Connections *Connections
+	Format      *dataformat.Gate
 }
 
 // ServeInline handles a request on the goroutine that read it. If the request would block, ServeInline returns
@@ -55,7 +57,7 @@ func (h *SendHandler) serve(x *remoting.Exchange, inline bool) (*remoting.Comman
 	req.MayWait = x.Large
 	w := sendWaiters.Get().(*sendWaiter)
 	w.reply = x.ReplyTo()
-	w.offersMerging = x.Request.Flag&multisend.FlagAsk != 0
+	w.offer = h.mergeOffer(&x.Request)
 	refused, err := h.Sender.Start(&req, &w.pending, w)
 	if refused == nil && err == nil {
 		return nil, nil
@@ -98,9 +100,7 @@ func sendResponse(r *produce.Result) *remoting.Command {
 type sendWaiter struct {
 	pending produce.Pending
 	reply   remoting.ReplyTo
-	// offersMerging is true if the response must tell the client that it may combine several sends into one request
-	// (SEND_MESSAGES). A client asks for this information by setting multisend.FlagAsk in its request.
-	offersMerging bool
+	offer   header.Fields // see SendHandler.mergeOffer
 }
 
 var _ store.Waiter = (*sendWaiter)(nil)
@@ -124,9 +124,7 @@ func (w *sendWaiter) Appended(a *store.Appended) {
 	r := sendAnswers.Get().(*sendAnswer)
 	w.pending.Finish(a, &r.result)
 	r.command = remoting.Command{Code: r.result.Code, Remark: r.result.Remark, Header: &r.result.Header}
-	if w.offersMerging {
-		r.command.Fields = mergeOffer
-	}
+	r.command.Fields = w.offer
 	w.reply.Queue(&r.command)
 	if cap(r.result.Header.MessageID) <= maxKeptIDs {
 		sendAnswers.Put(r)
