@@ -158,10 +158,8 @@ func (m *Message) checkDelivery() error {
 	return nil
 }
 
-// setDeprecated copies one message property into the deprecated fields of r. Every property that RocketMQ reserves goes
-// into the map r.System. Three of them also set a field of their own: DelayLevel, DeliverAt or NoWait. The
-// application's own properties are ignored.
-func (r *Received) setDeprecated(name, value string) {
+// setSystem adds a property to the deprecated map r.System, if RocketMQ reserves its name.
+func (r *Received) setSystem(name, value string) {
 	if !message.IsReserved(name) {
 		return
 	}
@@ -169,6 +167,10 @@ func (r *Received) setDeprecated(name, value string) {
 		r.System = map[string]string{}
 	}
 	r.System[name] = value
+}
+
+// setDeprecated copies a property into its deprecated field of r, if it has one.
+func (r *Received) setDeprecated(name, value string) {
 	switch name {
 	case message.PropDelay:
 		r.DelayLevel, _ = strconv.Atoi(value)

@@ -25,6 +25,7 @@ var ErrUnreadable = errors.New("message body cannot be decompressed")
 func readRecords(body []byte, broker string, maxBatchBytes int) ([]*Received, error) {
 	messages := make([]*Received, 0, 32)
 	topic := "" // reused from record to record, because all messages usually have the same topic
+	var pattern *propertyPattern
 	for pos := 0; pos < len(body); {
 		var r message.Record
 		n, err := message.DecodeRecord(body[pos:], &r, false)
@@ -40,13 +41,22 @@ func readRecords(body []byte, broker string, maxBatchBytes int) ([]*Received, er
 			messages = append(messages, readInnerBatch(&r, topic, broker, maxBatchBytes)...)
 			continue
 		}
-		messages = append(messages, readRecord(&r, topic, broker))
+		if len(messages) == patternFrom {
+			pattern = newPropertyPattern(messages[patternFrom-1].properties)
+		}
+		messages = append(messages, readRecordLike(pattern, &r, topic, broker))
 	}
 	return messages, nil
 }
 
 func readRecord(r *message.Record, topic, broker string) *Received {
-	m := received(r, topic, broker, message.BatchItem{Flag: r.Flag, Body: r.Body, Properties: r.Properties}, r.QueueOffset)
+	return readRecordLike(nil, r, topic, broker)
+}
+
+// readRecordLike is like readRecord, but is faster if the properties match the pattern.
+func readRecordLike(pattern *propertyPattern, r *message.Record, topic, broker string) *Received {
+	item := message.BatchItem{Flag: r.Flag, Body: r.Body, Properties: r.Properties}
+	m := received(pattern, r, topic, broker, item, r.QueueOffset)
 	if r.SysFlag&message.FlagCompressed != 0 {
 		m.Body, m.packed = nil, &packedBody{bytes: m.Body, sysFlag: r.SysFlag}
 	}
@@ -104,12 +114,12 @@ func readInnerBatch(r *message.Record, topic, broker string, limit int) []*Recei
 	body, err := message.Decompress(r.Body, r.SysFlag, limit)
 	if err == nil {
 		err = message.EachBatchItem(body, func(it message.BatchItem) error {
-			messages = append(messages, received(r, topic, broker, it, r.QueueOffset+int64(len(messages))))
+			messages = append(messages, received(nil, r, topic, broker, it, r.QueueOffset+int64(len(messages))))
 			return nil
 		})
 	}
 	if err != nil {
-		m := received(r, topic, broker, message.BatchItem{Flag: r.Flag, Body: r.Body, Properties: r.Properties}, r.QueueOffset+int64(len(messages)))
+		m := received(nil, r, topic, broker, message.BatchItem{Flag: r.Flag, Body: r.Body, Properties: r.Properties}, r.QueueOffset+int64(len(messages)))
 		m.Body, m.packed = nil, &packedBody{bytes: m.Body, sysFlag: r.SysFlag, err: fmt.Errorf("decode batch: %w", err)}
 		messages = append(messages, m)
 	}
@@ -118,8 +128,10 @@ func readInnerBatch(r *message.Record, topic, broker string, limit int) []*Recei
 
 // received builds a Received for one message of the stored record r. A record can hold several messages, so the body,
 // properties and flag of this message are passed separately, in the BatchItem. The values that the messages share, such
-// as the timestamps and hosts, come from r.
-func received(r *message.Record, topic, broker string, it message.BatchItem, offset int64) *Received {
+// as the timestamps and hosts, come from r. pattern may be nil.
+func received(
+	pattern *propertyPattern, r *message.Record, topic, broker string, it message.BatchItem, offset int64,
+) *Received {
 	body, properties := cloned(it.Body, it.Properties)
 	m := &Received{
 		Topic: topic, Body: body, Flag: it.Flag,
@@ -133,7 +145,7 @@ func received(r *message.Record, topic, broker string, it message.BatchItem, off
 
 		physicalOffset: r.PhysicalOffset,
 	}
-	m.setProperties(properties)
+	pattern.apply(m, properties)
 	if m.ID == "" {
 		m.ID = m.OffsetID()
 	}

@@ -88,13 +88,20 @@ func NewReceived(m *Message) *Received {
 func (r *Received) setProperties(text string) {
 	r.properties, r.Attempts = text, r.Attempt-1
 	for name, value := range properties(text) {
+		r.setSystem(name, value)
+		r.setField(name, value)
+	}
+}
+
+// setField copies a property into its field of r, if it has one.
+func (r *Received) setField(name, value string) {
+	switch name {
+	case message.PropTags:
+		r.Tag = value
+	case message.PropUniqueKey:
+		r.ID = value
+	default:
 		r.setDeprecated(name, value)
-		switch name {
-		case message.PropTags:
-			r.Tag = value
-		case message.PropUniqueKey:
-			r.ID = value
-		}
 	}
 }
 

@@ -27,10 +27,10 @@ func pulledRun(t *testing.T, count int) (response []byte, messages []*Received) 
 func TestKeptMessageKeepsNothingElseOfItsPull(t *testing.T) {
 	t.Parallel()
 	response, messages := pulledRun(t, 64)
-	kept := messages[0]
+	kept := messages[63]
 	memory := []weak.Pointer[byte]{weak.Make(&response[0])}
 	var others []weak.Pointer[Received]
-	for _, m := range messages[1:] {
+	for _, m := range messages[:63] {
 		others = append(others, weak.Make(m))
 		memory = append(memory, weak.Make(&m.Body[0]))
 	}
@@ -53,7 +53,7 @@ func allFreed[T any](pointers []weak.Pointer[T]) bool {
 
 func TestEachMessageOfAPullHasItsOwnSystemMap(t *testing.T) {
 	t.Parallel()
-	_, messages := pulledRun(t, 3)
+	_, messages := pulledRun(t, patternFrom+3)
 	for i, m := range messages {
 		if len(m.System) != 2 || m.System["TAGS"] != "A" || m.System["UNIQ_KEY"] != "ID" {
 			t.Errorf("message %d has the system properties %v", i, m.System)

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package client
+
+import (
+	"reflect"
+	"strings"
+	"testing"
+)
+
+func FuzzPatternChangesNoResult(f *testing.F) {
+	texts := []string{
+		"", "a=1", "TAGS=A;", "TAGS=B", "TAGS=;", "TAGS;", "TAGSX=A;", "TAGS=A=B;", "TAGS=A;;", "TAGS=A;TAGS=B;",
+		"TAGS=C;TAGS=B;", "UNIQ_KEY=1;a=1;WAIT=false;DELAY=3;", "UNIQ_KEY=2;a=2;WAIT=true;DELAY=3;",
+		"a=1;UNIQ_KEY=2;WAIT=true;DELAY=3;", strings.Repeat("a=1;", 20) + "TIMER_DELIVER_MS=5",
+	}
+	encode := strings.NewReplacer("=", "\x01", ";", "\x02").Replace
+	for _, model := range texts {
+		for _, text := range texts {
+			f.Add(encode(model), encode(text))
+		}
+	}
+	f.Fuzz(func(t *testing.T, model, text string) {
+		var got, want Received
+		newPropertyPattern(model).apply(&got, text)
+		want.setProperties(text)
+		if !reflect.DeepEqual(got, want) {
+			t.Errorf("%q with the pattern of %q: %+v, want %+v", text, model, got, want)
+		}
+	})
+}
+
+func BenchmarkPropertyPattern(b *testing.B) {
+	const rest = "\x02MSG_REGION\x01DefaultRegion\x02CLUSTER\x01DefaultCluster\x02TRACE_ON\x01true\x02WAIT\x01true\x02"
+	for name, p := range map[string]*propertyPattern{"without": nil, "with": newPropertyPattern("UNIQ_KEY\x011" + rest)} {
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				p.apply(new(Received), "UNIQ_KEY\x017F000001000000000000000000000001"+rest)
+			}
+		})
+	}
+}
