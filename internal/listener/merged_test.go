@@ -79,6 +79,15 @@ func TestMergedRequestHasRightsAndQuotas(t *testing.T) {
 				t.Errorf("the offset id has the address %s, want %s", host, wantHost)
 			}
 			time.Sleep(5 * time.Second)
+
+			large := merged("orders", 1)
+			large.Body = multisend.AppendMessage(large.Body, &multisend.Message{Body: make([]byte, 230<<10)})
+			resp = root.want(ok, large)
+			check(t, multisend.DecodeResults(results[:2], resp.Fields, resp.Body))
+			if results[1].Code != ok {
+				t.Errorf("a request above 60 KiB: %+v", results[1])
+			}
+			time.Sleep(5 * time.Second)
 		}
 	})
 }

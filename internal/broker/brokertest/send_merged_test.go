@@ -15,6 +15,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/broker/table/stats"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/multisend"
@@ -241,4 +242,39 @@ func TestOnlyClientsThatAskGetTheOfferToMerge(t *testing.T) {
 			t.Errorf("flag %d: code %d, offer %q", flag, a.Code, a.ext(multisend.FieldOffer))
 		}
 	}
+}
+
+func TestLargeMergedRequestWaitsForTheUpgrade(t *testing.T) {
+	t.Parallel()
+	r := startReplicas(t, 1).replicas[0] // The scripted controller finishes no upgrade.
+	r.until("the master accepts sends", func() bool { return r.trySend("orders", "x", nil).Code == protocol.Success })
+	offered := func() int {
+		ask := &remoting.Command{
+			Code: protocol.SendMessageV2, Flag: multisend.FlagAsk, Fields: sendExt("orders", nil).fields(), Body: []byte("x"),
+		}
+		return multisend.Offered(r.callAt(r.addr, ask).Fields)
+	}
+	m := part(0, "", "")
+	m.Body = make([]byte, 1024-m.Size())
+	messages := slices.Repeat([]multisend.Message{m}, 240)
+	r.sendMerged("orders", messages[:60]...)
+	if a := r.tryMerged("orders", messages[:61]...); a.Code != multisend.Declined || offered() != 60<<10 {
+		t.Errorf("before the upgrade: code %d, offer %d", a.Code, offered())
+	}
+	r.server.Broker().Probe().Format.Finish(dataformat.V7)
+	if last := r.sendMerged("orders", messages...)[239]; last.Code != protocol.Success || offered() != 240<<10 {
+		t.Errorf("after the upgrade: %+v, offer %d", last, offered())
+	}
+}
+
+func TestLargeMergedRequestReturnsItsMemory(t *testing.T) {
+	t.Parallel()
+	r := startLimited(t)
+	messages := slices.Repeat([]multisend.Message{{Body: make([]byte, 450)}}, multisend.MaxMessages)
+	for i, got := range r.sendMerged(r.topic(), messages...) {
+		if got.Code != protocol.Success || got.Header.QueueOffset != int64(i) {
+			t.Fatalf("message %d: %+v", i, got)
+		}
+	}
+	r.allMemoryIsBack()
 }
