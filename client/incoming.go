@@ -119,7 +119,8 @@ func readInnerBatch(r *message.Record, topic, broker string, limit int) []*Recei
 		})
 	}
 	if err != nil {
-		m := received(nil, r, topic, broker, message.BatchItem{Flag: r.Flag, Body: r.Body, Properties: r.Properties}, r.QueueOffset+int64(len(messages)))
+		whole := message.BatchItem{Flag: r.Flag, Body: r.Body, Properties: r.Properties}
+		m := received(nil, r, topic, broker, whole, r.QueueOffset+int64(len(messages)))
 		m.Body, m.packed = nil, &packedBody{bytes: m.Body, sysFlag: r.SysFlag, err: fmt.Errorf("decode batch: %w", err)}
 		messages = append(messages, m)
 	}

@@ -33,7 +33,8 @@ func FuzzPatternChangesNoResult(f *testing.F) {
 
 func BenchmarkPropertyPattern(b *testing.B) {
 	const rest = "\x02MSG_REGION\x01DefaultRegion\x02CLUSTER\x01DefaultCluster\x02TRACE_ON\x01true\x02WAIT\x01true\x02"
-	for name, p := range map[string]*propertyPattern{"without": nil, "with": newPropertyPattern("UNIQ_KEY\x011" + rest)} {
+	pattern := newPropertyPattern("UNIQ_KEY\x011" + rest)
+	for name, p := range map[string]*propertyPattern{"without": nil, "with": pattern} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
 				p.apply(new(Received), "UNIQ_KEY\x017F000001000000000000000000000001"+rest)

@@ -250,7 +250,8 @@ func TestLargeMergedRequestWaitsForTheUpgrade(t *testing.T) {
 	r.until("the master accepts sends", func() bool { return r.trySend("orders", "x", nil).Code == protocol.Success })
 	offered := func() int {
 		ask := &remoting.Command{
-			Code: protocol.SendMessageV2, Flag: multisend.FlagAsk, Fields: sendExt("orders", nil).fields(), Body: []byte("x"),
+			Code: protocol.SendMessageV2, Flag: multisend.FlagAsk,
+			Fields: sendExt("orders", nil).fields(), Body: []byte("x"),
 		}
 		return multisend.Offered(r.callAt(r.addr, ask).Fields)
 	}
