@@ -13,6 +13,7 @@ var features = []struct {
 	{V7, "exact shares of consumer lanes, and handing their messages back without copies"},
 	{V7, "limits of namespaces"},
 	{V7, "logins and jobs of the console at every server"},
+	{V7, "merged requests above 60 KiB"},
 }
 
 // Waiting returns the features that need a higher format than finished.
