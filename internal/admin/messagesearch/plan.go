@@ -124,6 +124,9 @@ func (c *scan) plan(ctx context.Context) error {
 		}
 	}
 	start, _ := s.resume.start(c.broker.Name)
+	if start.QueueID > 0 && int(start.QueueID) >= len(spans) {
+		return s.noQueue(queue{c.broker.Name, start.QueueID})
+	}
 	spans = slices.DeleteFunc(spans, func(span topicadmin.QueueSpan) bool {
 		named := slices.Contains(s.queues, queue{c.broker.Name, span.QueueID})
 		return span.QueueID < start.QueueID || (len(s.queues) > 0 && !named)

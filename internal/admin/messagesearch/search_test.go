@@ -263,3 +263,15 @@ func FuzzCursor(f *testing.F) {
 		}
 	})
 }
+
+func TestCursorInAQueueThatDoesNotExist(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r := start(t, testcluster.Config{Brokers: 1}, nil)
+		s, err := New(Query{Topic: "T", Cursor: "broker-a:2@0"})
+		r.must(err)
+		err = s.Run(t.Context(), r.conn, admin.Target{}, func(*messageadmin.Stored) error { return nil })
+		if err == nil || !strings.Contains(err.Error(), "has no queue broker-a:2") {
+			t.Errorf("got %v", err)
+		}
+	})
+}

@@ -5,10 +5,10 @@ package search
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -22,7 +22,7 @@ func parseAhead(text string) (ranges []protocol.SearchAhead, err error) {
 		return nil, nil
 	}
 	invalid := func(r protocol.SearchAhead) bool { return r.QueueID < 0 || r.Offset < 0 || r.End < r.Offset }
-	decoded := len(text) <= maxAheadBytes && json.Unmarshal([]byte(text), &ranges) == nil
+	decoded := len(text) <= maxAheadBytes && javajson.UnmarshalUntrusted([]byte(text), &ranges) == nil
 	if !decoded || len(ranges) > protocol.MaxSearchAhead || slices.ContainsFunc(ranges, invalid) {
 		return nil, protocol.Errorf(protocol.InvalidParameter,
 			"ahead: want a JSON list of at most %d ranges, with 0 <= queueId and 0 <= offset <= end",

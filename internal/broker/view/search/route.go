@@ -4,7 +4,6 @@
 package search
 
 import (
-	"encoding/json"
 	"runtime"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
@@ -12,6 +11,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/match"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -69,8 +69,7 @@ func (h handler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	s.compacted = t.CleanupPolicy == topic.Compaction
 	s.run(x.Context())
 	if len(s.searchedAhead) > 0 {
-		encoded, _ := json.Marshal(s.searchedAhead) // numbers cannot fail
-		s.resp.Ahead = string(encoded)
+		s.resp.Ahead = string(javajson.Marshal(s.searchedAhead, javajson.Standard))
 	}
 	s.resp.Rules = match.Rules
 	s.resp.Seen = int64(s.seen)
