@@ -121,7 +121,8 @@ func NewTopicQueues(n int) ProducerOption {
 // autoBatch, batchMaxDelayMs and batchMaxBytes.
 //
 // Batching saves CPU time per message, but delays each message by up to d. Good values to start with are 5 ms and
-// 256 KiB. Delayed messages and transactional messages are never batched.
+// 256 KiB. Delayed messages and transactional messages are never batched. A topic without compaction stores a
+// batched tombstone as an empty message (see [Message.Tombstone]).
 //
 // If a broker refuses a batch as illegal or too large, the producer sends its messages again in smaller batches, so
 // that only the bad message fails.
