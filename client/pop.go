@@ -128,26 +128,10 @@ func (c *SimpleConsumer) readPopped(resp *remoting.Command, broker string, visib
 		return nil, err
 	}
 	for _, m := range messages {
-		headCopy, popCK := head, m.Property(message.PropPopCK)
-		_, mark := protocol.SplitPopRetryTopic(c.group, m.Topic)
-		// A retried message normally arrives with its original topic, and with its receipt handle in the property
-		// POP_CK. But the properties of a message are limited to 32,767 bytes. If the handle does not fit, the broker
-		// sends the message unchanged: with the name of the retry topic, and without that handle.
-		unchanged := m.Topic != c.topic && mark != protocol.NotRetried
-		if unchanged {
-			// This retried message has arrived without a receipt handle. The method Handle, called below, must build
-			// one from the message's queue id and offset in the retry topic. Clear the inputs that would mislead it:
-			//   - Two lists in headCopy, this message's copy of the response header. They can describe queues of both
-			//     the original topic and the retry topic, but Handle always looks up the original topic.
-			//   - popCK, the message's property POP_CK. If it is set, it holds the handle of some other delivery.
-			headCopy.StartOffsetInfo, headCopy.OrderCountInfo, popCK = "", "", ""
-		}
-		popped, err := headCopy.Handle(broker, int32(m.Queue.ID), m.Offset, popCK)
+		unchanged := protocol.UnchangedRetry(c.group, c.topic, m.Topic)
+		popped, err := head.Handle(broker, unchanged, int32(m.Queue.ID), m.Offset, m.Property(message.PropPopCK))
 		if err != nil {
 			return nil, err
-		}
-		if unchanged {
-			popped.Handle.Retry = mark
 		}
 		if popped.Redeliveries > 0 {
 			m.Attempt, m.Attempts = int(popped.Redeliveries)+1, int(popped.Redeliveries)

@@ -17,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/proxy"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -190,4 +191,36 @@ func TestLiteTopicAtAnyGroupEndsTheWait(t *testing.T) {
 			return r.ask(addr, protocol.Notification, h, nil).Fields.Text("hasMsg") == "false"
 		})
 	}
+}
+
+// The broker sends a retry without its handle if the properties have no room for it.
+func TestRetryWithFullPropertiesFromAnyGroup(t *testing.T) {
+	virtual.Test(t, testRetryWithFullPropertiesFromAnyGroup)
+}
+
+func testRetryWithFullPropertiesFromAnyGroup(t *testing.T) {
+	const invisible = 20 * time.Second
+	r := start(t, options{brokers: 2})
+	r.topic("T", 1, "")
+	for _, addr := range r.brokers {
+		full := message.AppendProperty(nil, "p", strings.Repeat("x", 32670))
+		full = message.AppendProperty(full, message.PropUniqueKey, string(message.NewUniqueID()))
+		batch := message.AppendBatchItem(nil, message.BatchItem{Body: []byte("full"), Properties: full})
+		req := &protocol.SendRequest{ProducerGroup: []byte("P"), Topic: []byte("T"), DefaultTopic: []byte("T"), Batch: true}
+		if resp := r.ask(addr, protocol.SendBatchMessage, req, batch); resp.Code != protocol.Success {
+			t.Fatal(resp.Remark)
+		}
+		r.sendAt(addr, "ordinary")
+	}
+	c := r.connect()
+	c.take(4, receiveOf("T", invisible))
+	time.Sleep(2 * invisible)
+	for _, m := range c.take(4, receiveOf("T", invisible)) {
+		if h, err := protocol.ParseReceiptHandle(handleOf(m)); err != nil || h.Retry == protocol.NotRetried {
+			t.Errorf("the retry of the %s message has the handle %+v: %v", m.Body, h, err)
+		}
+		expect(t, pb.Code_OK, c.ack("T", handleOf(m)))
+	}
+	time.Sleep(2 * invisible)
+	c.begin("T")
 }

@@ -139,7 +139,8 @@ func (r *remote) Pop(_ context.Context, _ netip.AddrPort, req *protocol.PopHeade
 	}
 	for _, record := range records {
 		own, _ := message.FindProperty(record.Properties, message.PropPopCK)
-		m, err := result.Handle(r.name, record.QueueID, record.QueueOffset, string(own))
+		unchanged := protocol.UnchangedRetry(req.ConsumerGroup, req.Topic, string(record.Topic))
+		m, err := result.Handle(r.name, unchanged, record.QueueID, record.QueueOffset, string(own))
 		if err != nil {
 			return nil, fmt.Errorf("broker %s: %w", r.name, err)
 		}

@@ -197,7 +197,7 @@ func (s *subject) popAs(member string, invisible, poll time.Duration) (body stri
 	_, err := message.DecodeRecord(resp.Body, &r, true)
 	s.check(errors.Join(err, header.Decode(resp.Fields, &head)))
 	checkpoint, _ := message.FindProperty(r.Properties, message.PropPopCK)
-	m, err := head.Handle(s.master.Name, r.QueueID, r.QueueOffset, string(checkpoint))
+	m, err := head.Handle(s.master.Name, protocol.NotRetried, r.QueueID, r.QueueOffset, string(checkpoint))
 	s.check(err)
 	return string(r.Body), fields{"topic": m.Handle.StoredTopic(s.name, s.name), "offset": m.Handle.Offset, "extraInfo": m.Handle}
 }

@@ -106,7 +106,7 @@ func (l *popLoad) consume(ctx context.Context) {
 	l.checkDelivery(records, began)
 	for _, r := range records {
 		own, _ := message.FindProperty(r.Properties, message.PropPopCK)
-		if m, err := head.Handle(l.group, r.QueueID, r.QueueOffset, string(own)); err != nil {
+		if m, err := head.Handle(l.group, protocol.NotRetried, r.QueueID, r.QueueOffset, string(own)); err != nil {
 			l.f.t.Errorf("%s: %v", l.topic, err)
 		} else {
 			l.handle(ctx, string(r.Body), m.Handle)

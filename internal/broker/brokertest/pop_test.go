@@ -59,7 +59,7 @@ func (p *popper) take(more ext) (list []popped) {
 	}
 	for _, r := range a.records() {
 		own, _ := message.FindProperty(r.Properties, message.PropPopCK)
-		m, err := resp.Handle("broker-a", r.QueueID, r.QueueOffset, string(own))
+		m, err := resp.Handle("broker-a", protocol.NotRetried, r.QueueID, r.QueueOffset, string(own))
 		if err != nil {
 			p.Fatal(err)
 		}

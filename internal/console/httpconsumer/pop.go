@@ -99,12 +99,8 @@ func (m *member) pop(call context.Context, from *source, b *batch, retriesOnly b
 
 func (m *member) deliveryOf(from *source, head protocol.PopResponse, stored *messageadmin.Stored) (*delivery, error) {
 	own := stored.Property(message.PropPopCK)
-	_, mark := protocol.SplitPopRetryTopic(m.Group, string(stored.Topic))
-	if mark != protocol.NotRetried { // a retry without room for its handle in the properties
-		head.StartOffsetInfo, head.OrderCountInfo, own = "", "", ""
-	}
-	popped, err := head.Handle(from.Name, stored.QueueID, stored.QueueOffset, own)
-	popped.Handle.Retry = max(popped.Handle.Retry, mark)
+	unchanged := protocol.UnchangedRetry(m.Group, m.Topic, string(stored.Topic))
+	popped, err := head.Handle(from.Name, unchanged, stored.QueueID, stored.QueueOffset, own)
 	failures := max(popped.Redeliveries, stored.ReconsumeTimes)
 	return &delivery{admin: m.s.admin, broker: from.Broker, group: m.Group,
 		receipt: receipt{topic: m.Topic, handle: popped.Handle, attempt: int(failures) + 1, last: failures >= from.Retries}}, err

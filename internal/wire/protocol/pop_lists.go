@@ -51,15 +51,33 @@ func (r *PopResponse) SetHandles(messages []PoppedMessage) {
 	r.StartOffsetInfo, r.MsgOffsetInfo, r.OrderCountInfo = string(starts), string(offsets), string(counts)
 }
 
-// Handle returns the handle of a message in the body, as a client builds it. A message from a retry topic has its handle in
-// the property POP_CK: pass the property as popCK, or "". The handle has no physical offset.
-func (r *PopResponse) Handle(broker string, queueID int32, offset int64, popCK string) (PoppedMessage, error) {
-	if popCK != "" {
+// UnchangedRetry returns the mark of the retry topic that a popped record names instead of the requested topic, or
+// NotRetried. A broker sends a retry unchanged if its properties have no room for the handle.
+func UnchangedRetry(group, requested, named string) RetryMark {
+	if named == requested {
+		return NotRetried
+	}
+	_, mark := SplitPopRetryTopic(group, named)
+	return mark
+}
+
+// Handle returns the handle of a message in the body, as a client builds it. The handle has no physical offset.
+//
+// unchanged is the result of UnchangedRetry. Any other retry has its handle in the property POP_CK: pass that property
+// as popCK, or "".
+func (r *PopResponse) Handle(
+	broker string, unchanged RetryMark, queueID int32, offset int64, popCK string,
+) (PoppedMessage, error) {
+	if popCK != "" && unchanged == NotRetried {
 		h, err := ParseReceiptHandle(popCK)
 		return PoppedMessage{Handle: h}, err
 	}
 	m := PoppedMessage{Handle: ReceiptHandle{StartOffset: offset, PopTime: r.PopTime, InvisibleTime: r.InvisibleTime,
 		ReviveQueue: r.ReviveQueue, Broker: broker, QueueID: queueID, Offset: offset, PhysicalOffset: -1}}
+	if unchanged != NotRetried {
+		m.Handle.Retry = unchanged
+		return m, nil
+	}
 	queue := strconv.Itoa(int(queueID))
 	if start, ok := listedNumber(r.StartOffsetInfo, "0 "+queue+" ", 64); ok {
 		m.Handle.StartOffset = start

@@ -40,7 +40,7 @@ func TestPopResponseLists(t *testing.T) {
 		t.Errorf("lists: %+v", r)
 	}
 	for _, want := range messages {
-		if got, err := r.Handle("b", want.Handle.QueueID, want.Handle.Offset, ""); got != want || err != nil {
+		if got, err := r.Handle("b", protocol.NotRetried, want.Handle.QueueID, want.Handle.Offset, ""); got != want || err != nil {
 			t.Errorf("got %+v, %v, want %+v", got, err, want)
 		}
 	}
@@ -50,7 +50,7 @@ func FuzzReceiptHandle(f *testing.F) {
 	f.Add("3 1700 60 999 2 b 1 4 77")
 	f.Add("0 qo1%7 2;0 1 0")
 	f.Fuzz(func(t *testing.T, text string) {
-		_, _ = (&protocol.PopResponse{StartOffsetInfo: text, OrderCountInfo: text}).Handle("b", 1, 7, "")
+		_, _ = (&protocol.PopResponse{StartOffsetInfo: text, OrderCountInfo: text}).Handle("b", protocol.NotRetried, 1, 7, "")
 		if h, err := protocol.ParseReceiptHandle(text); err == nil {
 			if again, err := protocol.ParseReceiptHandle(h.String()); again != h || err != nil {
 				t.Fatalf("%+v becomes %+v, %v", h, again, err)

@@ -77,7 +77,7 @@ func leaveInFlight(t *testing.T, s rig.Server) {
 	for popped := 0; popped < 6; {
 		resp, records := popFrom(t, s, int32(6-popped), invisible)
 		for _, r := range records {
-			m, err := resp.Handle("broker-a", r.QueueID, r.QueueOffset, "")
+			m, err := resp.Handle("broker-a", protocol.NotRetried, r.QueueID, r.QueueOffset, "")
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -114,7 +114,7 @@ func (c *consumer) pops(body string) protocol.ReceiptHandle {
 	var head protocol.PopResponse
 	c.must(header.Decode(resp.Fields, &head))
 	own, _ := message.FindProperty(records[0].Properties, message.PropPopCK)
-	popped, err := head.Handle(c.broker.Name, records[0].QueueID, records[0].QueueOffset, string(own))
+	popped, err := head.Handle(c.broker.Name, protocol.NotRetried, records[0].QueueID, records[0].QueueOffset, string(own))
 	c.must(err)
 	return popped.Handle
 }
