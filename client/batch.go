@@ -305,7 +305,7 @@ func (b *batchMemory) emptied() batchMemory {
 	return batchMemory{body: b.body[:0], ids: b.ids[:0], properties: b.properties[:0]}
 }
 
-// add gives a valid message an id, and appends the message to the batch. It returns the copy of the message's body.
+// add appends a valid message to the batch, with a new id. It returns the copy of the message's body.
 func (b *batchMemory) add(m *Message, now time.Time) []byte {
 	if len(b.ids) > 0 {
 		b.ids = append(b.ids, ',')

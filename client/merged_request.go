@@ -113,7 +113,7 @@ func (r *mergedRequest) keep(a *asyncSend) {
 	})
 }
 
-// detach takes a message out of the request, and returns it as a send that waits only for its outcome. The caller must
+// detach removes a message from the request, and returns it as a send that waits only for its outcome. The caller must
 // give it one, for example by calling asyncSend.answered.
 func (r *mergedRequest) detach(s *mergedSend) *asyncSend {
 	s.detached = true
@@ -197,7 +197,7 @@ func (r *mergedRequest) write() {
 //   - A message with a deadline at 900 ms would fail 100 ms late. That exceeds deadlineSlack, so it gets its own timer.
 const deadlineSlack = 10 * time.Millisecond
 
-// watch makes each message fail as soon as its context ends or its attempt times out, even if the other messages of the
+// watch fails each message as soon as its context ends or its attempt times out, even if the other messages of the
 // request keep waiting. requestDeadline is the time at which the whole request times out.
 func (r *mergedRequest) watch(requestDeadline time.Time) {
 	r.mu.Lock()
@@ -240,7 +240,7 @@ func (s *mergedSend) mayTimeOutAt(t time.Time) bool {
 	return late >= 0 && late <= deadlineSlack
 }
 
-// fail makes the attempts of some sends fail with the given cause, unless they have already ended. The request is not
+// fail ends the attempts of some sends with the given cause, unless they have already ended. The request is not
 // withdrawn, so the broker may still store the messages.
 func (r *mergedRequest) fail(sends []mergedSend, cause error) {
 	r.mu.Lock()
@@ -261,7 +261,7 @@ func (r *mergedRequest) end() {
 	}
 }
 
-// release makes the memory of a request that has ended available to later requests.
+// release returns the memory of a request that has ended to its pool.
 func (r *mergedRequest) release() {
 	r.first.release()
 	r.sends = emptied(r.sends)

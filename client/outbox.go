@@ -35,7 +35,7 @@ type burst struct {
 	extra   int    // the number of messages after the first
 }
 
-// add takes over a message whose queue and connection are chosen. The caller must not use a afterwards.
+// add queues a message whose queue and connection are chosen. The caller must not use a afterwards.
 func (b *outbox) add(a *asyncSend) {
 	r := b.open[a.queue.Broker]
 	joins := r != nil && r.first.trip.conn == a.trip.conn && r.accepts(a)
@@ -59,7 +59,7 @@ func (b *outbox) add(a *asyncSend) {
 	}
 }
 
-// extendBurst takes over a message that has no queue yet, if the current burst can take it. It reports whether it did.
+// extendBurst adds a message that has no queue yet to the current burst, if it fits. It reports whether it did.
 func (b *outbox) extendBurst(a *asyncSend) bool {
 	r := b.burst.request
 	if r == nil || !r.accepts(a) {

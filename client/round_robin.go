@@ -58,7 +58,7 @@ func (r *roundRobin) count(topic string) uint32 {
 	return r.advanceLocked(topic, nil)
 }
 
-// unusedTurn takes the next turn that no burst has used in advance. queues is the number of the topic's queues.
+// unusedTurn returns the next turn that no burst has used in advance. queues is the number of the topic's queues.
 func (r *roundRobin) unusedTurn(topic string, queues int) uint32 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -80,7 +80,7 @@ func (r *roundRobin) useAhead(topic string, queues int, turn uint32, extra int) 
 	r.used[topic][turn%uint32(queues)] += extra
 }
 
-// advanceLocked takes the next turn of a topic. It skips the turns that are counted in used, and subtracts them there.
+// advanceLocked returns the next turn of a topic. It skips the turns that are counted in used, and subtracts them there.
 func (r *roundRobin) advanceLocked(topic string, used []int) uint32 {
 	n, ok := r.counts[topic]
 	if !ok {

@@ -56,7 +56,7 @@ func startGoddard(ctx context.Context, c *cluster) error {
 	})
 }
 
-// discardGoddard lets all messages expire, and then returns to the default retention.
+// discardGoddard expires all messages, and then restores the default retention.
 func discardGoddard(ctx context.Context, c *cluster) error {
 	set := func(retention, hours string) error {
 		return command(ctx, filepath.Join(c.bin, "goddard"), "config", "set", "fileReservedTime="+retention,

@@ -97,7 +97,7 @@ func createKafkaTopic(ctx context.Context, admin *kgo.Client) error {
 	return err
 }
 
-// discardKafka lets all messages expire, and then returns to the default retention. The request DeleteRecords would
+// discardKafka expires all messages, and then restores the default retention. The request DeleteRecords would
 // leave the newest file of each partition.
 func discardKafka(ctx context.Context, c *cluster) error {
 	admin, err := kgo.NewClient(kgo.SeedBrokers(addresses(kafkaPort)...))

@@ -33,7 +33,7 @@ type system struct {
 	consume func(ctx context.Context, c *cluster, m *meter) error
 	// producer returns a function that sends a message without waiting. The outcome goes to m.confirmed.
 	producer func(c *cluster, m *meter, linger time.Duration) (func(body []byte), error)
-	// discard makes the servers remove the stored messages, and waits until their files are gone.
+	// discard removes the stored messages, and waits until their files are gone.
 	discard func(ctx context.Context, c *cluster) error
 }
 
