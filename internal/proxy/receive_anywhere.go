@@ -75,7 +75,8 @@ func (s *service) takeAnywhere(call context.Context, r *receiving, result *meter
 			timer.Reset(min(time.Until(r.until), refreshAfter)) // the route may get another master or group
 			if from := awaited; from != nil {
 				timer.Reset(s.cfg.Timings.Stall)
-				if !s.tasks.startLeasing(func(context.Context) { s.popFrom(ctx, r, memory, route, w, from, outcomes) }) {
+				request := v.beginPop(r, from)
+				if !s.tasks.startLeasing(func(context.Context) { s.popFrom(ctx, request, memory, route, w, from, outcomes) }) {
 					memory.Release()
 				}
 			}
@@ -90,6 +91,7 @@ func (s *service) takeAnywhere(call context.Context, r *receiving, result *meter
 				*result = *o.memory
 				return o.taken, nil
 			}
+			v.endPop(o.from)
 			if o.memory.Release(); o.need > 0 {
 				need = o.need
 				v.retry(o.from)
@@ -109,6 +111,25 @@ func (s *service) takeAnywhere(call context.Context, r *receiving, result *meter
 	}
 }
 
+// beginPop notes a pop at a source, and returns the receive from which to make it.
+//
+// While an earlier pop of the call is open at the same broker group, the new one gets no attempt id. With the same id, it
+// would take the same messages again, and the receipt handles of the earlier pop would become invalid.
+func (v *visit) beginPop(r *receiving, at *source) *receiving {
+	if slices.Contains(v.open, at.master.name) {
+		r = new(*r)
+		r.pop.AttemptID = ""
+	}
+	v.open = append(v.open, at.master.name)
+	return r
+}
+
+// endPop notes that the call has got the outcome of a pop.
+func (v *visit) endPop(at *source) {
+	i := slices.Index(v.open, at.master.name)
+	v.open = slices.Delete(v.open, i, i+1)
+}
+
 // retry makes a source count as not tried, because its pop has lacked memory.
 func (v *visit) retry(s *source) {
 	v.tried = slices.DeleteFunc(v.tried, func(tried *source) bool { return tried == s })
@@ -117,9 +138,15 @@ func (v *visit) retry(s *source) {
 // popFrom makes a pop that was claimed. If the receive has ended by then, the messages are released, and the attempt does not count.
 func (s *service) popFrom(receive context.Context, r *receiving, memory *metered.Fetch, route *topicRoute, w *watch, from *source, outcomes chan<- popOutcome) {
 	b, err := s.popAt(s.tasks.ctx, r, memory, route, from.master.name)
-	w.popped(from, len(b.taken) > 0 || b.need > 0, err)
+	found := len(b.taken) > 0 || b.need > 0
 	ctx := context.WithoutCancel(receive)
 	b.taken = s.deliverable(ctx, r, b.taken)
+	if len(b.taken) == 0 {
+		w.popped(from, found, err)
+	} else {
+		// The receive must get the messages first. After a slow pop, the report would wake it to lease further ones.
+		defer w.popped(from, found, err)
+	}
 	select {
 	case outcomes <- popOutcome{from, b, memory}:
 	case <-receive.Done():

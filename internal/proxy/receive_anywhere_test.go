@@ -172,6 +172,29 @@ func TestOrderedAttemptIsRepeatedAtAnyGroup(t *testing.T) {
 	c.take(1, req)
 }
 
+// A receive stops waiting for a slow pop, but still returns its messages.
+func TestSlowPopsKeepTheirHandles(t *testing.T) {
+	t.Parallel()
+	r := start(t, options{brokers: 2, timings: func(t *proxy.Timings) { t.Stall = time.Nanosecond }})
+	r.topic("T", 1, "")
+	r.group("G", func(g *protocol.SubscriptionGroupConfig) { g.ConsumeMessageOrderly = true })
+	c := r.connect()
+	for i := range 50 {
+		r.sendAt(r.brokers[0], fmt.Sprint(i))
+		req := receiveOf("T", time.Hour)
+		var got []*pb.Message
+		eventually(t, "the message", func() bool {
+			req.AttemptId = new(message.NewUniqueID())
+			got = c.receive(req).messages
+			return len(got) > 0
+		})
+		if string(got[0].Body) != fmt.Sprint(i) {
+			t.Fatalf("received %q, want message %d", bodies(got), i)
+		}
+		expect(t, pb.Code_OK, c.ack("T", handleOf(got[0])))
+	}
+}
+
 func TestLiteTopicAtAnyGroupEndsTheWait(t *testing.T) {
 	t.Parallel()
 	r := liteRig(t, options{brokers: 3, broker: withLMQs, timings: endlessWaits})

@@ -130,6 +130,8 @@ type visit struct {
 	// at each healthy master, without waiting for a long poll.
 	mayBeRetry bool
 	tried      []*source
+	// open has the name of the broker group for each pop whose outcome this call has not got yet.
+	open []string
 }
 
 // watches holds all watches of a server. A watch lets ReceiveMessage calls with the same consumer group, topic and
