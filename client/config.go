@@ -49,9 +49,9 @@ func defaultCluster() clusterConfig {
 	}
 }
 
-// panicLogger returns the logger for panics in the application's functions, such as handlers. Panics are always logged,
-// so without the option Logger it returns slog.Default.
-func (c *clusterConfig) panicLogger() *slog.Logger {
+// urgentLogger returns the logger for failures that the application could not notice otherwise, such as a panic in a
+// handler. These are always logged, so without the option Logger it returns slog.Default.
+func (c *clusterConfig) urgentLogger() *slog.Logger {
 	if c.logger == noLogger {
 		return slog.Default()
 	}

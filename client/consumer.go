@@ -190,6 +190,7 @@ func (c *Consumer) Run(ctx context.Context) error {
 // the remaining queues are assigned in the background.
 //
 // Start also succeeds if a topic does not exist. The consumer begins to consume the topic once it has been created.
+// Likewise, if the brokers refuse its keys or rights, the consumer logs an error and keeps trying (see [Logger]).
 //
 // After an error, for example if no name server responds, Start may be called again.
 func (c *Consumer) Start(ctx context.Context) error {

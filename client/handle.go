@@ -119,7 +119,7 @@ func (c *Consumer) call(ctx context.Context, s *subscription, batch []*Received)
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("%w: %v", errPanic, p)
-			c.s.cfg.panicLogger().Error("handler panicked, message will be retried",
+			c.s.cfg.urgentLogger().Error("handler panicked, message will be retried",
 				"topic", first.Topic, "queue", first.Queue.ID, "offset", first.Offset, "group", c.cfg.group,
 				"id", first.ID, "err", p, "stack", string(debug.Stack()))
 		}

@@ -96,7 +96,8 @@ func NameServers(addrs ...string) Option {
 }
 
 // Logger sets the logger for warnings, errors and events such as a rebalance. Without this option, the client logs
-// only panics of handlers and of transaction checks, and uses [slog.Default] for them.
+// only panics of handlers and of transaction checks, and that brokers refuse a consumer's keys or rights. It uses
+// [slog.Default] for them.
 func Logger(logger *slog.Logger) Option {
 	if logger == nil {
 		logger = noLogger

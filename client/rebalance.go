@@ -10,6 +10,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -174,11 +175,12 @@ func (c *Consumer) groupMembers(ctx context.Context, r *route.Route) ([]string, 
 	if len(r.Brokers) > 0 {
 		first, errs = rand.IntN(len(r.Brokers)), nil
 	}
+	announce := sync.OnceFunc(func() { c.s.sendHeartbeats(ctx) }) // One call reaches all brokers.
 	for i := range r.Brokers {
 		b := r.Brokers[(first+i)%len(r.Brokers)]
 		members, err := c.membersAt(ctx, b)
 		if err == nil && !slices.Contains(members, c.s.id) || CodeOf(err) == CodeSystemError {
-			c.s.sendHeartbeats(ctx)
+			announce()
 			members, err = c.membersAt(ctx, b)
 		}
 		if err == nil && !c.acceptMembers(members, c.s.conns.Current(b.Addr(protocol.MasterID))) {

@@ -50,6 +50,8 @@ type session struct {
 	refreshes    limiter       // limits how often the route of each topic is refreshed
 	warnings     limiter       // limits how often a warning about each server is logged
 
+	refusalLogged atomic.Pointer[time.Time] // when logRefusal has last logged an error
+
 	checkingSilentConn atomic.Bool // whether a goroutine of checkSilentConn is running
 
 	// routeChanges counts the changes of routes. routeChangesAtHeartbeat is that count at the start of the last
@@ -556,12 +558,27 @@ func (s *session) sendHeartbeats(ctx context.Context) {
 	body := s.heartbeat()
 	s.eachBroker(func(addr string) {
 		_, err := s.callWithTimeout(ctx, "heartbeat", addr, &remoting.Command{Code: protocol.HeartBeat, Body: body})
+		if CodeOf(err) == CodeNoPermission && s.roles.consumers != nil {
+			s.logRefusal(err)
+		}
 		// Limit the rate of warnings, because a refused heartbeat is repeated at each rebalance.
 		if err != nil && ctx.Err() == nil && s.warnings.due("heartbeat "+addr, time.Now()) {
 			s.cfg.logger.Warn("heartbeat failed", "addr", addr, "err", err)
 		}
 	})
 	s.routeChangesAtHeartbeat.Store(routeChanges)
+}
+
+// logRefusal logs that a broker refuses this consumer, at most once a minute.
+func (s *session) logRefusal(err error) {
+	last := s.refusalLogged.Load()
+	if last != nil && time.Since(*last) < time.Minute {
+		return
+	}
+	if s.refusalLogged.CompareAndSwap(last, new(time.Now())) {
+		s.cfg.urgentLogger().Error("a broker refuses the consumer: check its keys, and its rights on the group and topics",
+			"group", s.roles.group, "err", err)
+	}
 }
 
 // heartbeat returns the body of a heartbeat.

@@ -6,6 +6,7 @@ package client
 import (
 	"bytes"
 	"context"
+	stdlog "log"
 	"log/slog"
 	"strings"
 	"testing"
@@ -53,5 +54,25 @@ func TestNoHeartbeatAfterUnregistering(t *testing.T) {
 	}
 	if n := <-before; len(broker.requests(protocol.HeartBeat)) != n {
 		t.Error("a heartbeat was sent after the client had unregistered")
+	}
+}
+
+// This test replaces the default logger, so it does not run in parallel.
+func TestRefusedConsumerLogsWithoutALogger(t *testing.T) {
+	var log bytes.Buffer
+	defer stdlog.SetOutput(stdlog.Writer()) // SetDefault redirects package log too.
+	defer slog.SetDefault(slog.Default())
+	slog.SetDefault(slog.New(slog.NewTextHandler(&log, nil)))
+	s := newScripted(t, "a", "b")
+	for _, b := range s.brokers {
+		b.on(protocol.HeartBeat, code(protocol.NoPermission))
+	}
+	c := s.consumer(func(context.Context, *Received) error { return nil })
+	c.s.sendHeartbeats(t.Context())
+	if err := c.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if strings.Count(log.String(), "refuses the consumer") != 1 || !strings.Contains(log.String(), "NO_PERMISSION") {
+		t.Errorf("want one error with the broker's response:\n%s", &log)
 	}
 }

@@ -188,7 +188,7 @@ func (c *checks) decide(m *Received) (outcome int32) {
 	defer func() {
 		if p := recover(); p != nil {
 			outcome = 0
-			c.cfg.cluster.panicLogger().Error("transaction check panicked, the broker will ask again", "topic", m.Topic, "group", c.cfg.group, "id", m.ID,
+			c.cfg.cluster.urgentLogger().Error("transaction check panicked, the broker will ask again", "topic", m.Topic, "group", c.cfg.group, "id", m.ID,
 				"err", p, "stack", string(debug.Stack()))
 		}
 	}()
