@@ -297,6 +297,7 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 		Unordered:   b.pop.Unordered,
 		RateLimited: b.rates.Limits,
 		OtherSides:  b.view.OtherSides,
+		CheckFilter: b.newReadFilters().Check,
 	}
 	hidden := groupcheck.NewHiddenQueues(tables, b.log)
 	b.checker = groupcheck.New(groupcheck.Config{

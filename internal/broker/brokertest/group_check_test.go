@@ -81,6 +81,26 @@ func (r *running) pullAs(c *remoting.Conn, topic, group string, queue int32, off
 	r.ask(c, protocol.PullMessage, pullExt(topic, group, offset, ext{"queueId": queue}))
 }
 
+func TestInvalidFilter(t *testing.T) {
+	t.Parallel()
+	r := start(t, checkAtOnce)
+	topic, g, member := r.topic(), r.group(), r.dial(nil)
+	subscribe := func(expression string, version int64) {
+		s := subscription(t, topic, "*", version)
+		s.ExpressionType, s.SubString = protocol.ExpressionSQL92, expression
+		r.join(member, "a", g, protocol.Clustering, s)
+	}
+	reports := func(remedy string) {
+		r.until(remedy, func() bool { return strings.Contains(r.waitFault(g, protocol.FaultInvalidFilter).Text, remedy) })
+	}
+	subscribe("region != 'eu'", 1)
+	reports("enablePropertyFilter=true")
+	r.success(protocol.UpdateBrokerConfig, nil, []byte("enablePropertyFilter=true")...)
+	reports("use <> for unequal")
+	subscribe("region <> 'eu'", 2)
+	r.waitNoFault(g)
+}
+
 func TestStuckMember(t *testing.T) {
 	t.Parallel()
 	r := start(t, checkAtOnce)

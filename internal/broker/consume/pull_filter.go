@@ -4,6 +4,8 @@
 package consume
 
 import (
+	"errors"
+	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -122,6 +124,21 @@ func (b *Filters) Subscribed(group, topic string, sub *protocol.SubscriptionData
 	f := b.sqlFilter(group, topic, registered.Compiled)
 	f.registered = registered
 	return f, nil
+}
+
+// Check returns why pulls and pops refuse the SQL92 filter of a subscription, with the remedy. It returns nil for a
+// valid filter, and for other kinds of filters.
+func (b *Filters) Check(sub *protocol.SubscriptionData) error {
+	if sub.ExpressionType != protocol.ExpressionSQL92 {
+		return nil
+	}
+	if !b.d.Settings().FilterProperties {
+		return errors.New("SQL92 filters are off: run 'goddard config set enablePropertyFilter=true'")
+	}
+	if _, err := b.d.Expressions.Compile(sub.SubString); err != nil {
+		return fmt.Errorf("correct the SQL92 filter: %w", err)
+	}
+	return nil
 }
 
 // RefuseExpression returns the error for a kind of expression that the broker does not accept.

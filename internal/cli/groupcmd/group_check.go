@@ -32,6 +32,7 @@ broker found:
   unequal_subscriptions  members subscribe to different topics, so that queues wait, or with different filters, so that
                          messages are skipped
   shared_client_id       two processes have the same client id, so that both receive all messages of their queues
+  invalid_filter         an SQL92 filter has a syntax error, or such filters are off, so the group gets no messages
   blocking_message       an orderly POP, gRPC or HTTP consumer does not get past a message (stuckConsumerTimeout)
   unconsumed_queue       a queue has messages, but no member pulls it (unconsumedQueueTimeout, 30 seconds)
   stuck_member           a member's queues have messages, but it commits no offsets (stuckConsumerTimeout, 30 seconds):
@@ -47,7 +48,7 @@ Causes are listed before their symptoms. Groups that are throttled by their quot
 members, or have unread messages and consume nothing are listed too, but that is not a fault.
 
 Brokers check every 10 seconds (consumerGroupCheckInterval). In broadcasting mode, clients store the
-offsets, and only the first three faults are detected. The exit code is 1 if there are faults.`,
+offsets, and only the first four faults are detected. The exit code is 1 if there are faults.`,
 		Example: "  goddard group check\n  goddard group check billing -o json",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, done, err := f.Open()

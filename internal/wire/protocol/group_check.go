@@ -41,11 +41,12 @@ const (
 	FaultBlockingMessage      = "blocking_message"
 	FaultBlockedLane          = "blocked_lane"
 	FaultAllMembersPaused     = "all_members_paused"
+	FaultInvalidFilter        = "invalid_filter"
 )
 
 // FaultKinds lists all kinds. Causes come before the kinds that can be their symptoms.
 var FaultKinds = [...]string{
-	FaultAllMembersPaused, FaultHiddenMessages,
+	FaultAllMembersPaused, FaultHiddenMessages, FaultInvalidFilter,
 	FaultUnequalSubscriptions, FaultSharedClientID, FaultBlockingMessage, FaultOffsetBeyondEnd, FaultNotOrderly,
 	FaultBlockedLane, FaultUnconsumedQueue, FaultStuckMember,
 	FaultFallingBehind,

@@ -56,6 +56,12 @@ func (p *pass) checkGroup(g *Group) {
 				shared.Client, strings.Join(shared.Addrs, ", "), effect),
 		}, shared.Client)
 	}
+	for _, f := range g.RefusedFilters {
+		p.add(protocol.GroupFault{
+			Kind: protocol.FaultInvalidFilter, Group: g.Name, Topic: f.Topic,
+			Text: fmt.Sprintf("the group gets no messages of topic %s: %.500v", f.Topic, f.Reason),
+		}, "")
+	}
 	for _, topic := range g.OutOfOrder {
 		p.add(protocol.GroupFault{
 			Kind: protocol.FaultNotOrderly, Group: g.Name, Topic: topic,

@@ -29,6 +29,8 @@ type Group struct {
 	Mismatches []Mismatch
 	SharedIDs  []SharedID
 	OutOfOrder []string // FIFO topics that the group pops without order
+	// RefusedFilters has the filters with which the broker delivers nothing.
+	RefusedFilters []RefusedFilter
 	// Undelivered reports whether a popped queue has messages that no member has received.
 	Undelivered func(group, topic string, queue int32) bool
 	// OtherSides, if set, is groupview.View.OtherSides.
@@ -77,6 +79,12 @@ type Mismatch struct {
 type Subscription struct {
 	Expression string // "": not subscribed
 	Clients    []string
+}
+
+// RefusedFilter is the reason why the broker refuses a group's filter for a topic.
+type RefusedFilter struct {
+	Topic  string
+	Reason error
 }
 
 // SharedID is a client id that several open connections use.

@@ -32,6 +32,8 @@ type Tables struct {
 	RateLimited func(group string) bool // see Group.RateLimited; nil: no group is
 	// OtherSides is Group.OtherSides. It may be nil.
 	OtherSides func(group, topic string, queue int32, from, end int64) int64
+	// CheckFilter returns why the broker refuses the filter of a subscription, or nil.
+	CheckFilter func(*protocol.SubscriptionData) error
 }
 
 // Source returns a Source that reads from t. It reuses memory: it must not be called concurrently.
@@ -83,8 +85,15 @@ func (r *reader) read(c *group.Consumers) {
 	if len(c.Members) > 1 {
 		g.setMismatch(r.Members.SubscriptionMismatch(c.Group))
 	}
-	for name := range c.Subscriptions {
-		if t := r.Topics.Get(name); t != nil && t.MessageType == topic.FIFO && r.Unordered != nil && r.Unordered(c.Group, name) {
+	for name, subscription := range c.Subscriptions {
+		t := r.Topics.Get(name)
+		if t == nil {
+			continue
+		}
+		if err := r.CheckFilter(subscription); err != nil {
+			g.RefusedFilters = append(g.RefusedFilters, RefusedFilter{Topic: name, Reason: err})
+		}
+		if t.MessageType == topic.FIFO && r.Unordered != nil && r.Unordered(c.Group, name) {
 			g.OutOfOrder = append(g.OutOfOrder, name)
 		}
 	}
