@@ -28,7 +28,12 @@ func TestArgumentErrorsNameArgumentAndUsage(t *testing.T) {
 		"server start":          `unexpected argument "start": goddard server`,
 		"topic lst":             `unknown command "lst" for "goddard topic": did you mean list or lite?`,
 		"dlq purge":             `unknown command "purge" for "goddard dlq"`,
-		"message get --nothing": "unknown flag: --nothing",
+		"message get --nothing": "unknown flag: --nothing\n",
+
+		"topic create t --orderly":       "unknown flag: --orderly: did you mean --order?",
+		"group create g --order":         "unknown flag: --order: did you mean --order-by or --orderly?",
+		"group create g --max-retries 3": "unknown flag: --max-retries: did you mean --retry-max?",
+		"group update g --orderly false": `"false" was taken as an argument; to set the flag, write --orderly=false`,
 	} {
 		var out, errOut bytes.Buffer
 		code := Run(t.Context(), strings.Fields(args), nil, &out, &errOut)

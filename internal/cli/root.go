@@ -63,6 +63,7 @@ func Run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer
 	root.SetOut(out)
 	root.SetErr(errOut)
 	cmd, err := root.ExecuteContextC(ctx)
+	command.WarnOfDetachedValues(cmd, args)
 	switch {
 	case err == nil:
 		return exitOK
@@ -155,6 +156,7 @@ func Commands() *cobra.Command {
 	servercmd.AcceptIgnoredArgs(root)
 	command.ParseValues(root)
 	command.AcceptSynonyms(root)
+	root.SetFlagErrorFunc(command.SuggestFlags)
 	return root
 }
 

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package command
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// SuggestFlags adds the flags that the user may have meant to the error for an unknown flag.
+func SuggestFlags(cmd *cobra.Command, err error) error {
+	unknown, ok := errors.AsType[*pflag.NotExistError](err)
+	if !ok || unknown.GetSpecifiedShortnames() != "" {
+		return err
+	}
+	var names []string
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if !f.Hidden && resembles(unknown.GetSpecifiedName(), f.Name) {
+			names = append(names, "--"+f.Name)
+		}
+	})
+	if len(names) == 0 || len(names) > mostSimilar {
+		return err
+	}
+	return fmt.Errorf("%w: did you mean %s?", err, strings.Join(names, " or "))
+}
+
+// resembles reports whether a typed name is the start of a flag, shares a word with it, or differs by a typing error.
+func resembles(typed, flag string) bool {
+	words := strings.Split(flag, "-")
+	shared := slices.ContainsFunc(strings.Split(typed, "-"), func(w string) bool { return slices.Contains(words, w) })
+	return shared || strings.HasPrefix(flag, typed) || len(similar(typed, []string{flag})) > 0
+}
+
+// WarnOfDetachedValues warns if a command line has "true" or "false" after a flag that takes no separate value. That is
+// no error, because the word can be meant as an argument, such as the body of a message.
+func WarnOfDetachedValues(cmd *cobra.Command, args []string) {
+	for i := 1; i < len(args) && args[i-1] != "--"; i++ {
+		name, isFlag := strings.CutPrefix(args[i-1], "--")
+		if !isFlag || (args[i] != "true" && args[i] != "false") {
+			continue
+		}
+		if f := cmd.Flags().Lookup(name); f != nil && f.Changed && f.NoOptDefVal != "" {
+			cmd.PrintErrf("goddard: %q was taken as an argument; to set the flag, write --%s=%[1]s\n", args[i], name)
+		}
+	}
+}
