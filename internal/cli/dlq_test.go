@@ -89,7 +89,7 @@ func TestDLQCommands(t *testing.T) {
 		{"list of one group", []string{"list", "billing"}, exitOK, []string{"3 dead letters"}, ""},
 		{"list of a group that is not there", []string{"list", "nope"}, exitFailed, nil, "group nope: the consumer group does not exist: see 'goddard group list --all'"},
 		{"show", []string{"show", "billing", "--limit", "1"}, exitOK, []string{"broker-a:0@0  %DLQ%billing\n", "  id        " + ids[0] + "\n", "  origin    topic orders, id ",
-			"  attempts  1 failed\n", "  reason    no such customer\n", "  tag       A\n", "  keys      k 0\n", "  body      2 bytes\nm0\n"}, ""},
+			"  attempts  1 failed\n", "not counting the retries", "  reason    no such customer\n", "  tag       A\n", "  keys      k 0\n", "  body      2 bytes\nm0\n"}, ""},
 		{"show as JSON", []string{"show", "billing", "--id", ids[1], "-o", "json"}, exitOK, []string{`"originalTopic":"orders"`, `"reason":"no such customer"`, `"body":"m1"`, `"attempts":1`, `"keys":["k","1"]`}, ""},
 		{"show bodies from a place", []string{"show", "billing", "--from", "broker-a:0@1", "-o", "body"}, exitOK, []string{"m1\nm2\n"}, ""},
 		{"show a single one", []string{"show", "billing", "--offset", "0@2", "-o", "body"}, exitOK, []string{"m2\n"}, ""},

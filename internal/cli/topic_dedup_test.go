@@ -61,7 +61,7 @@ func TestResendsPassTheWindow(t *testing.T) {
 	for _, by := range []string{"id", "key"} {
 		must(t, c, "", "topic", "update", "orders", "--dedup-window", "1h", "--dedup-by", by)
 		for range 2 {
-			must(t, c, "", "dlq", "resend", "billing", "--id", id, "--to-topic")
+			must(t, c, "", "dlq", "resend", "billing", "--id", id, "--to-topic", "--again")
 		}
 	}
 	if got := bodies(t, c, "orders"); len(got) != 5 {

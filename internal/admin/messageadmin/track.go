@@ -89,16 +89,13 @@ func (t *Track) read(ctx context.Context, a *admin.Conn, m *Stored) error {
 	if err != nil {
 		return err
 	}
-	brokers, err := a.Readable(ctx, admin.Target{Broker: m.Broker})
+	state, err := stateOf(ctx, a, m, t.Group, members)
 	if err != nil {
 		return err
 	}
-	state, err := askState(ctx, a, brokers[0], &protocol.MessageStateHeader{Group: t.Group, Topic: string(m.Topic), QueueID: m.QueueID, Offset: m.QueueOffset})
-	if admin.IsCode(err, protocol.RequestCodeNotSupported) || admin.IsCode(err, protocol.NoPermission) { // Sub suffices for the offsets
-		state, err = stateByOffset(ctx, a, brokers[0], m, t.Group, members)
-	}
-	if err != nil {
-		return err
+	finished := state.Status == protocol.StatusPassed || state.Status == protocol.StatusAcknowledged
+	if finished && !state.Pops {
+		state.Status = cmp.Or(statusElsewhere(ctx, a, m, t.Group, members), state.Status)
 	}
 	t.MessageState, t.State = *state, cmp.Or(trackStates[state.Status], TrackUnknown)
 	if len(members.Clients) == 0 {
@@ -107,6 +104,38 @@ func (t *Track) read(ctx context.Context, a *admin.Conn, m *Stored) error {
 		t.State = TrackPull
 	}
 	return nil
+}
+
+// statusElsewhere returns the status of a message that has become a dead letter at another broker group, or "" if it has
+// not. A broker knows only its own copies, but Java's orderly consumer sends a dead letter to any broker group.
+func statusElsewhere(ctx context.Context, a *admin.Conn, m *Stored, group string, members *groupadmin.Members) string {
+	dead := DeadLetterOf(ctx, a, m, group)
+	if dead == nil || dead.Broker == m.Broker || dead.StoreTimestamp < m.StoreTimestamp {
+		return ""
+	}
+	resent := newestCopy(ctx, a, m, protocol.RetryTopic(group))
+	if resent == nil || resent.StoreTimestamp < dead.StoreTimestamp {
+		return protocol.StatusDeadLetter
+	}
+	state, err := stateOf(ctx, a, resent, group, members)
+	if err != nil {
+		return protocol.StatusUnknown
+	}
+	return state.Status
+}
+
+// stateOf asks the broker group that stores a message what a consumer group has done with it.
+func stateOf(ctx context.Context, a *admin.Conn, m *Stored, group string, members *groupadmin.Members) (*protocol.MessageState, error) {
+	brokers, err := a.Readable(ctx, admin.Target{Broker: m.Broker})
+	if err != nil {
+		return nil, err
+	}
+	h := &protocol.MessageStateHeader{Group: group, Topic: string(m.Topic), QueueID: m.QueueID, Offset: m.QueueOffset}
+	state, err := askState(ctx, a, brokers[0], h)
+	if admin.IsCode(err, protocol.RequestCodeNotSupported) || admin.IsCode(err, protocol.NoPermission) { // Sub suffices for the offsets
+		return stateByOffset(ctx, a, brokers[0], m, group, members)
+	}
+	return state, err
 }
 
 func askState(ctx context.Context, a *admin.Conn, b admin.Broker, h *protocol.MessageStateHeader) (*protocol.MessageState, error) {
@@ -146,9 +175,14 @@ func stateByOffset(ctx context.Context, a *admin.Conn, b admin.Broker, m *Stored
 
 // DeadLetterOf returns the newest dead letter that a group has made of a message, or nil if none is found.
 func DeadLetterOf(ctx context.Context, a *admin.Conn, m *Stored, group string) *Stored {
-	dead, _ := ByKey(ctx, a, admin.AllClusters, KeyQuery{Topic: protocol.DeadLetterTopic(group), Key: m.ID(), Unique: true}) // most groups have no such topic
-	if len(dead) == 0 {
+	return newestCopy(ctx, a, m, protocol.DeadLetterTopic(group))
+}
+
+// newestCopy returns the newest copy of a message in a retry or dead-letter topic, or nil if none is found.
+func newestCopy(ctx context.Context, a *admin.Conn, m *Stored, topic string) *Stored {
+	copies, _ := ByKey(ctx, a, admin.AllClusters, KeyQuery{Topic: topic, Key: m.ID(), Unique: true}) // The topic need not exist.
+	if len(copies) == 0 {
 		return nil
 	}
-	return dead[len(dead)-1]
+	return copies[len(copies)-1]
 }

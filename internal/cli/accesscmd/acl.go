@@ -143,6 +143,9 @@ func newACLGrant() *cobra.Command {
 				if text += entryLines(commandLine.Entries); out.User.Role == auth.Admin {
 					text += "\nThey have no effect while the user has the role admin."
 				}
+				if out.SecretSet && len(f.consume) > 0 && len(f.groups) == 0 {
+					text += "\nTo join a consumer group, the user also needs --group."
+				}
 				return text
 			})
 		},

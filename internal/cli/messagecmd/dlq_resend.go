@@ -23,6 +23,10 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
+// resendRights names the rights that dlq resend needs.
+const resendRights = "Sub on the group and on Group:" + protocol.GroupTools +
+	", and List on Group:* for --to-group, or Pub on the topic for --to-topic"
+
 // resendFlags holds the flags of the command dlq resend.
 type resendFlags struct {
 	command.ClusterFlags
@@ -67,7 +71,7 @@ func newDLQResend() *cobra.Command {
 				return err
 			}
 			defer done()
-			return f.run(cmd, a, args[0], sel)
+			return command.WithRights(f.run(cmd, a, args[0], sel), resendRights)
 		},
 	}
 	f.AddTo(cmd)
@@ -135,8 +139,8 @@ func (f *resendFlags) resend(
 		}
 	}
 	job := &messageadmin.ResendJob{Group: group, Spans: spans, Choice: *sel, ToTopic: f.toTopic, Rate: f.rate, DryRun: f.dryRun, Command: true}
-	if f.skipResent || !f.again && !single(job) && sel.Key == "" {
-		job.SkipResent = f.skipRule(cmd)
+	if !f.again {
+		job.SkipResent = f.skipRule(cmd, single(job) || sel.Key != "")
 	}
 	summary, err := messageadmin.Resend(ctx, a, job, func(r messageadmin.Resent) error { return f.report(cmd, &r) })
 	if err == nil && sel.Key != "" && summary.Sent+summary.Failed+summary.Skipped == 0 {
@@ -146,13 +150,14 @@ func (f *resendFlags) resend(
 }
 
 // skipRule returns ResendJob.SkipResent. The rule warns before the first dead letter that the command repeats.
-func (f *resendFlags) skipRule(cmd *cobra.Command) func(*protocol.ResentRange) bool {
+// If the dead letters are named by id, key or offset, only --skip-resent leaves any out.
+func (f *resendFlags) skipRule(cmd *cobra.Command, named bool) func(*protocol.ResentRange) bool {
 	warn := sync.OnceFunc(func() {
-		cmd.PrintErrln("goddard: the selection has dead letters that this command has resent before; " +
+		cmd.PrintErrln("goddard: the selection has dead letters that were resent before; " +
 			"they are delivered once more unless you add --skip-resent")
 	})
 	return func(earlier *protocol.ResentRange) bool {
-		if f.skipResent || !earlier.Command {
+		if f.skipResent || (!earlier.Command && !named) {
 			return true
 		}
 		warn()
@@ -258,7 +263,7 @@ func (f *resendFlags) outcome(cmd *cobra.Command, job *messageadmin.ResendJob, s
 	if err == nil {
 		return nil
 	}
-	what := f.Explain(err).Error()
+	what := command.WithRights(f.Explain(err), resendRights).Error()
 	if errors.Is(err, context.Canceled) {
 		what = "interrupted"
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // StoredLine is the JSON form of a stored message: that of consume, plus fields of retried messages.
@@ -109,6 +110,9 @@ func storedText(m *messageadmin.Stored) (description string, body []byte) {
 	}
 	if m.ReconsumeTimes > 0 {
 		field("attempts", "%d failed", m.ReconsumeTimes)
+	}
+	if m.ReconsumeTimes == 1 && protocol.IsDeadLetterTopic(string(m.Topic)) {
+		field("", "not counting the retries within an orderly Go or gRPC consumer")
 	}
 	known("reason", m.FailureReason())
 	known("tag", m.Property(message.PropTags))
