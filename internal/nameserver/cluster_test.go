@@ -6,12 +6,14 @@ package nameserver
 import (
 	"context"
 	"fmt"
-	"net"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/testcluster/testenv"
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -85,10 +87,7 @@ func (e *notifiedBroker) ServeCommand(x *remoting.Exchange) {
 
 func listen(t *testing.T) *notifiedBroker {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testport.Listen(t)
 	e := &notifiedBroker{addr: l.Addr().String(), heard: make(chan protocol.MinBrokerIDChange, 10)}
 	s := remoting.NewServer(e, remoting.DefaultConfig())
 	ended := make(chan struct{})
@@ -118,9 +117,11 @@ func (e *notifiedBroker) next(t *testing.T) protocol.MinBrokerIDChange {
 	}
 }
 
-func TestNotificationOfSmallestID(t *testing.T) {
-	t.Parallel()
-	s := start(t, func(c *Config) { c.Brokers.NotifyMinID = true; c.Routes.ActingMaster = true })
+// The test runs in virtual time, because a busy machine can miss pushTimeout.
+func TestNotificationOfSmallestID(t *testing.T) { virtual.Test(t, testNotificationOfSmallestID) }
+
+func testNotificationOfSmallestID(t *testing.T) {
+	s := startWith(t, Deps{Key: testenv.Key(t)}, func(c *Config) { c.Brokers.NotifyMinID = true; c.Routes.ActingMaster = true })
 	slave, master := listen(t), listen(t)
 	slaveConn, masterConn := s.dial(), s.dial()
 	acting := new(true)

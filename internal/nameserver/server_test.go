@@ -18,6 +18,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -59,10 +60,7 @@ func startWith(t *testing.T, d Deps, change func(c *Config)) *running {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testport.Listen(t)
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 2)
 	go func() { ended <- s.Run(ctx) }()
@@ -97,7 +95,7 @@ type peer struct {
 
 func (r *running) dial() *peer {
 	r.t.Helper()
-	nc, err := net.DialTimeout("tcp", r.addr, patience)
+	nc, err := testport.Dial(r.t, r.addr)
 	if err != nil {
 		r.t.Fatal(err)
 	}
