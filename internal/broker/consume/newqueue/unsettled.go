@@ -141,7 +141,7 @@ func (s *Starter) run(ctx context.Context) error {
 // why one of the topics stays unsettled.
 func (s *Starter) settle(ctx context.Context, again bool) (err error) {
 	s.mu.Lock()
-	topics := maps.Clone(s.unsettled)
+	topics := maps.Collect(maps.All(s.unsettled)) // A clone would be as large as the map has ever been.
 	s.mu.Unlock()
 	maps.DeleteFunc(topics, func(_ string, u *unsettled) bool { return u.tried && !again })
 	if len(topics) == 0 {

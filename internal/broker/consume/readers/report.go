@@ -5,6 +5,7 @@ package readers
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 
@@ -30,15 +31,15 @@ func (l *List) Report(h *protocol.ListReadersHeader) *protocol.TopicReaders {
 
 // definitions returns protocol.TopicReaders.Definitions. Lanes come after their bases, and by age, because the oldest
 // lane gets a message that several lanes select.
-func (l *List) definitions() (list []*group.Config) {
-	_, all := l.Groups.All()
-	isBase := map[string]bool{}
-	for _, g := range all {
-		isBase[g.LaneOf()] = true
-	}
-	for _, g := range all {
-		if g.Delivery() != "" || isBase[g.GroupName] {
-			list = append(list, g)
+func (l *List) definitions() []*group.Config {
+	found := map[string]*group.Config{}
+	for name, g := range l.Groups.Each {
+		if g.Delivery() == "" {
+			continue
+		}
+		found[name] = g
+		if base := l.Groups.Get(g.LaneOf()); base != nil {
+			found[base.GroupName] = base
 		}
 	}
 	rank := func(g *group.Config) int64 {
@@ -50,6 +51,7 @@ func (l *List) definitions() (list []*group.Config) {
 		}
 		return math.MaxInt64
 	}
-	slices.SortStableFunc(list, func(a, b *group.Config) int { return cmp.Compare(rank(a), rank(b)) })
-	return list
+	return slices.SortedFunc(maps.Values(found), func(a, b *group.Config) int {
+		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.GroupName, b.GroupName))
+	})
 }

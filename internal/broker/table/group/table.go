@@ -150,6 +150,9 @@ func (t *Table) Get(name string) *Config {
 // Exists reports whether a consumer group exists.
 func (t *Table) Exists(name string) bool { return t.Get(name) != nil }
 
+// Each calls f for each group, in no particular order, until f returns false. It does not copy the table.
+func (t *Table) Each(f func(name string, c *Config) bool) { t.names.Each(f) }
+
 // GetBytes is like Get, but takes the group's name as a byte slice, so that the caller need not allocate a string.
 func (t *Table) GetBytes(name []byte) *Config {
 	if t.o.LMQ && bytes.HasPrefix(name, []byte(protocol.LMQPrefix)) {
