@@ -21,7 +21,7 @@ import (
 func TestHeartbeatsOfTwentyThousandGroups(t *testing.T) {
 	t.Parallel()
 	clients, groups, rounds := testrun.Size(40, 400), 50, 5
-	s := start(t, setup{set: []string{"channelExpiredTimeout=3600000", "serverChannelMaxIdleTimeSeconds=3600"}}) // on a busy machine, the checks take minutes
+	s := start(t, setup{set: []string{"channelExpiredTimeout=3600000"}}) // on a busy machine, the checks take minutes
 	before := s.rss()
 	all := make([]heartbeatClient, clients)
 	for i := range all {
@@ -41,13 +41,15 @@ func TestHeartbeatsOfTwentyThousandGroups(t *testing.T) {
 			sendHeartbeats(all)
 		}
 	})
-	w := dial(t, s.broker)
-	for i := range clients {
-		for g := range groups {
+	// The clients ask in turn, because the broker closes a connection that is idle for two minutes.
+	for g := range groups {
+		for i, w := range all {
 			if got, want := w.members(groupOf(i, g)), []string{clientOf(i)}; !slices.Equal(got, want) {
 				t.Fatalf("the members of %s are %v, want %v", groupOf(i, g), got, want)
 			}
 		}
+	}
+	for i, w := range all {
 		retry := protocol.RetryTopic(groupOf(i, i%groups))
 		w.must(protocol.GetTopicConfig, protocol.TopicHeader{Topic: retry}, nil)
 	}
