@@ -137,11 +137,12 @@ func (k *knownGroups) absent() url.Values {
 	return absent
 }
 
-// run saves the changes of the list until ctx is canceled.
+// run saves the changes of the list until ctx is canceled, and then once more.
 func (k *knownGroups) run(ctx context.Context) {
-	for ctx.Err() == nil {
+	for last := false; !last; {
 		select {
 		case <-ctx.Done():
+			last = true
 		case <-k.changed:
 		}
 		for err := k.save(); err != nil; err = k.save() {

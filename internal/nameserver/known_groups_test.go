@@ -4,9 +4,12 @@
 package nameserver
 
 import (
+	"context"
+	"log/slog"
 	"path/filepath"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/testcluster/testenv"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -50,4 +53,22 @@ func TestStoppedGroupIsReportedUntilForgotten(t *testing.T) {
 	s.SetMasters(func() (map[string]string, bool) { return nil, true })
 	eventually(t, "", absent)
 	forget("c", protocol.IllegalOperation)
+}
+
+// A group can register during a write, and the stop can come before that write ends.
+func TestPendingGroupsAreSavedAtTheStop(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "kvConfig.json")
+	open := func() *knownGroups {
+		return openKnownGroups(testenv.Unsynced, path, &masterCheck{}, slog.New(slog.DiscardHandler))
+	}
+	k := open()
+	k.add("a", "C")
+	k.add("b", "C")
+	stopped, cancel := context.WithCancel(t.Context())
+	cancel()
+	k.run(stopped)
+	if got := open().all(); len(got) != 2 {
+		t.Errorf("the file has %v, want both groups", got)
+	}
 }
