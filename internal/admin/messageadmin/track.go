@@ -124,7 +124,7 @@ func statusElsewhere(ctx context.Context, a *admin.Conn, m *Stored, group string
 	return state.Status
 }
 
-// stateOf asks the broker group that stores a message what a consumer group has done with it.
+// stateOf returns what a consumer group has done with a message, according to the broker group that stores it.
 func stateOf(ctx context.Context, a *admin.Conn, m *Stored, group string, members *groupadmin.Members) (*protocol.MessageState, error) {
 	brokers, err := a.Readable(ctx, admin.Target{Broker: m.Broker})
 	if err != nil {
