@@ -120,6 +120,8 @@ type Config struct {
 	// holdLimit lets tests replace the constant of the same name, which limits how long a stopping server delays its
 	// responses (see Conn.drain). Zero means that the constant applies.
 	holdLimit time.Duration
+	// pauseLimit does the same for the constant that limits how long a stopping server waits for a paused Java client.
+	pauseLimit time.Duration
 }
 
 // DefaultConfig returns the defaults of RocketMQ 5.5.0.

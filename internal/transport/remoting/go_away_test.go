@@ -149,6 +149,32 @@ func TestRequestsWhileConnectionIsDrained(t *testing.T) {
 	}
 }
 
+// A Java client that resumes after a pause can write before it reads, so the socket must still be open.
+func TestStopWaitsForAPausedJavaClient(t *testing.T) {
+	t.Parallel()
+	var served atomic.Int32
+	addr, s := serve(t, handlerFunc(func(*Exchange) { served.Add(1) }), func(c *Config) { c.pauseLimit = time.Minute })
+	frame, err := AppendFrame(nil, &Command{Flag: FlagOneway, Language: LanguageJava})
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := dial(t, addr)
+	p.send(frame)
+	eventually(t, "the first request is served", func() bool { return served.Load() == 1 })
+	down := make(chan error, 1)
+	go func() { down <- s.Shutdown(bounded(t)) }()
+	if got := p.rest(); string(got) != invalidFrame {
+		t.Fatalf("got %q", got)
+	}
+	time.Sleep(2 * lingerTime)
+	p.send(frame)
+	eventually(t, "the request after the pause is served", func() bool { return served.Load() == 2 })
+	_ = p.Close()
+	if err := <-down; err != nil {
+		t.Error(err)
+	}
+}
+
 // A client may be connected without having sent anything.
 func TestStopWithSilentConnection(t *testing.T) {
 	t.Parallel()

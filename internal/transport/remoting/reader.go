@@ -210,6 +210,9 @@ const (
 	// lingerTime is how long a stopping server waits, after its last response, for the client to close the connection.
 	// After that time, the server closes the connection itself.
 	lingerTime = 200 * time.Millisecond
+	// pauseLimit replaces lingerTime for an active Java client, which garbage collection may have paused. If that client
+	// writes to a closed socket, it drops what it has not read, and waits for the timeouts of those requests.
+	pauseLimit = 500 * time.Millisecond
 	// activeTime is how long a client counts as active after its last request. A stopping server closes the connection
 	// of an active client more carefully, because another request may be on its way. Conn.drain has the details.
 	activeTime = 5 * time.Second
@@ -261,7 +264,9 @@ func (c *Conn) drain() error {
 	// So send an invalid frame on purpose. The client cannot decode it, closes the connection itself, and at once
 	// repeats its unanswered requests at another broker. An idle client gets no such frame: it is unlikely to send
 	// again, and would only log an error.
+	linger := lingerTime
 	if language == LanguageJava && time.Since(c.x.Arrived) < activeTime {
+		linger = cmp.Or(c.cfg.pauseLimit, pauseLimit)
 		c.out.failPending()
 		c.out.waitAnswered()
 	}
@@ -271,7 +276,7 @@ func (c *Conn) drain() error {
 	if !ok || c.closed.Load() || half.CloseWrite() != nil {
 		return errShutdown
 	}
-	_ = c.nc.SetReadDeadline(time.Now().Add(lingerTime))
+	_ = c.nc.SetReadDeadline(time.Now().Add(linger))
 	for {
 		if _, err := c.in.fill(); err != nil {
 			return errShutdown
