@@ -4,11 +4,13 @@
 package proxy_test
 
 import (
+	"bytes"
 	"testing"
 	"time"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
+	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -102,5 +104,29 @@ func TestEachMemberGetsEveryMessage(t *testing.T) {
 		time.Sleep(time.Second)
 		simple.consume("a", "b")
 		push.consume("a", "b")
+	})
+}
+
+func TestGroupCheckReportsAnInvalidFilter(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r := start(t, options{brokers: 1, broker: func(c *broker.Config) { c.Groups.Check.Every = time.Second }})
+		r.askAll(protocol.UpdateBrokerConfig, &struct{}{}, []byte("enablePropertyFilter=true"))
+		r.topic("T", 1, "")
+		c := r.connect()
+		subscribe := func(expression string, want pb.Code) {
+			settings, req := consumerOf("G", "T"), receiveOf("T", time.Hour)
+			req.FilterExpression = &pb.FilterExpression{Type: pb.FilterType_SQL, Expression: expression}
+			settings.GetSubscription().Subscriptions[0].Expression = req.FilterExpression
+			c.settings(settings)
+			expect(t, want, c.receive(req))
+		}
+		reported := func() bool {
+			resp := r.ask(r.brokers[0], protocol.CheckConsumerGroups, &protocol.CheckGroupsHeader{Group: "G"}, nil)
+			return bytes.Contains(resp.Body, []byte(protocol.FaultInvalidFilter))
+		}
+		subscribe("region != 'eu'", pb.Code_ILLEGAL_FILTER_EXPRESSION)
+		eventually(t, "the fault", reported)
+		subscribe("region <> 'eu'", pb.Code_MESSAGE_NOT_FOUND)
+		eventually(t, "the end of the fault", func() bool { return !reported() })
 	})
 }

@@ -190,7 +190,8 @@ const firstTime = 1_000_000_000_000
 //
 // A member may go back to a smaller version. Versions are times of the client, whose clock may have been set back, so the
 // newer heartbeat counts. Only versions that are no times are compared as in RocketMQ (ConsumerGroupInfo.updateSubscription),
-// where an equal or smaller one changes nothing.
+// where an equal or smaller one changes nothing. A relayed member, such as a gRPC consumer, has no versions, so its newer
+// report always counts.
 //
 // topics reports whether the group's topics changed, changed whether anything of the group's subscriptions did.
 func (g *consumerGroup) subscribeLocked(c *member, subs []*protocol.SubscriptionData) (topics, changed bool) {
@@ -201,7 +202,7 @@ func (g *consumerGroup) subscribeLocked(c *member, subs []*protocol.Subscription
 	before := c.subs
 	for i, s := range subs {
 		for _, b := range before {
-			if b.Topic == s.Topic && b.SubVersion < firstTime && s.SubVersion <= b.SubVersion {
+			if !c.Relayed && b.Topic == s.Topic && b.SubVersion < firstTime && s.SubVersion <= b.SubVersion {
 				subs = slices.Clone(subs)
 				subs[i] = b
 			}
