@@ -108,3 +108,39 @@ func TestClientsDoNotChooseTheOriginOfADeadLetter(t *testing.T) {
 		t.Errorf("a retry of the own topic: %d %s", resp.Code, resp.Remark)
 	}
 }
+
+// The rights are those that docs/operate/security.md lists.
+func TestRightsForDeadLetters(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t, "--auth")
+	g.do("topic create orders -q 1")
+	g.do("group create billing")
+	c := dialAs(t, g.says["broker"], g.admin)
+	_, offset, err := message.ParseOffsetID(c.send("orders", "KEYS\x01k\x02", "the order").Fields.Text("msgId"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the message is sent back", func() bool {
+		return c.request(protocol.ConsumerSendMsgBack, "offset=%d group=billing delayLevel=-1", offset).Code == protocol.Success
+	})
+	eventually(t, "the dead letter is shown", func() bool {
+		_, text := g.as(g.admin, "dlq show billing")
+		return strings.Contains(text, "the order")
+	})
+	for target, rights := range map[string][]string{
+		"group": {"Topic:orders --action Sub", "Group:* --action List"},
+		"topic": {"Topic:orders --action Pub"},
+	} {
+		grant, resend := "acl grant to-"+target, "dlq resend billing --again --to-"+target
+		keys := g.keys(grant + " --resource Group:billing,Group:TOOLS_CONSUMER --action Sub")
+		g.expect(keys, "dlq show billing", true, "the order")
+		for _, right := range rights {
+			g.expect(keys, resend+" --all", false, "for --to-"+target)
+			g.do(grant + " --resource " + right)
+		}
+		for _, selection := range []string{" --all", " --key k", " --offset 0@0"} {
+			g.expect(keys, resend+selection, true, "1 dead letter resent")
+		}
+	}
+	g.expect(g.admin, "acl grant reader --consume orders", true, "also needs --group")
+}

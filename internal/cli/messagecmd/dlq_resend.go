@@ -25,7 +25,7 @@ import (
 
 // resendRights names the rights that dlq resend needs.
 const resendRights = "Sub on the group and on Group:" + protocol.GroupTools +
-	", and List on Group:* for --to-group, or Pub on the topic for --to-topic"
+	"; also Sub on the topic and List on Group:* for --to-group, or Pub on the topic for --to-topic"
 
 // resendFlags holds the flags of the command dlq resend.
 type resendFlags struct {
