@@ -8,7 +8,6 @@ package cluster
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"runtime"
 	"strings"
 	"sync/atomic"
@@ -21,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/node"
+	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -31,7 +31,7 @@ type cost struct{ written, sent, allocated int64 }
 func TestCostOfDefinitions(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	layout, few := "one-group", 100
-	if os.Getenv("GODDARD_LONG") != "" {
+	if testrun.Long() {
 		layout, few = "three-groups", 1000
 	}
 	var costs []map[string]cost
