@@ -1,6 +1,6 @@
 # Run make without arguments for the list of targets.
 .DEFAULT_GOAL := help
-.PHONY: help packages build test test-all test-long test-packages test-alerts test-programs race race-all lint lint-tools lint-modules lint-scripts fuzz mutants test-mutants e2e upgrade soak overload simulation model crash faults disk console screenshots databases interop conformance s3 chart docs site bench compare test-compare
+.PHONY: help packages build test test-all test-long test-packages test-alerts test-programs race race-packages race-all lint lint-tools lint-modules lint-scripts fuzz mutants test-mutants e2e upgrade soak overload simulation model crash faults disk console screenshots databases interop conformance s3 chart docs site bench compare test-compare
 
 GO ?= go
 PROMTOOL ?= promtool
@@ -25,7 +25,7 @@ build: ## build bin/goddard, a static binary like that of the packages
 packages: ## build binaries, Debian packages, the container image and SBOMs into dist, see docs/start/install.md
 	cd tools/package && $(GO) run . -root ../.. -out ../../dist $(if $(VERSION),-version $(VERSION))
 
-test: ## run the first level of tests, which takes about three minutes
+test: ## run the first level of tests
 	$(GO) test $(PACKAGES)
 
 test-all: ## run the second level of tests: the end-to-end tests, the simulation, and the long cases of other packages
@@ -57,6 +57,9 @@ RACE_PACKAGES = $$(GO=$(GO) tools/scripts/concurrent-packages $(PACKAGES) | grep
 
 race: ## run the first level of the packages with concurrent tests under the race detector, with fewer random cases
 	$(RACE) $(RACE_PACKAGES)
+
+race-packages: ## list the packages that make race tests
+	@echo $(RACE_PACKAGES)
 
 race-all: ## run both levels of tests with the race detector, with fewer random cases
 	$(RACE) -tags testall $(RACE_PACKAGES)
