@@ -9,7 +9,6 @@ package testrun
 import (
 	"flag"
 	"os"
-	"runtime"
 	"strconv"
 	"testing"
 )
@@ -17,23 +16,26 @@ import (
 // LongVariable is the environment variable that selects the long variants of the tests. make test-long sets it to 1.
 const LongVariable = "GODDARD_LONG"
 
-// Parallelize lets more tests run at a time than there are cores, because most tests wait for sockets, files and timers. Call it
-// from TestMain, before the tests run. It changes nothing if the flag -parallel is given, or during fuzzing, where that flag is the
-// number of processes.
+// parallelTests is more than the cores of a small machine, because most tests wait for sockets, files and timers. It does not
+// grow with the cores, because each test may hold a cluster in memory.
+const parallelTests = 8
+
+// Parallelize sets how many tests of the program run at a time. Call it from TestMain, before the tests run. It changes nothing
+// if the flag -parallel is given, or during fuzzing, where that flag is the number of processes.
 func Parallelize() {
 	if !flag.Parsed() {
 		flag.Parse()
 	}
-	parallelize(flag.CommandLine, runtime.GOMAXPROCS(0))
+	parallelize(flag.CommandLine)
 }
 
-func parallelize(flags *flag.FlagSet, cores int) {
+func parallelize(flags *flag.FlagSet) {
 	keep := false
 	flags.Visit(func(f *flag.Flag) { keep = keep || f.Name == "test.parallel" || f.Name == "test.fuzz" })
 	if keep {
 		return
 	}
-	if err := flags.Set("test.parallel", strconv.Itoa(max(8, 2*cores))); err != nil {
+	if err := flags.Set("test.parallel", strconv.Itoa(parallelTests)); err != nil {
 		panic("testrun.Parallelize was not called from TestMain: " + err.Error())
 	}
 }

@@ -16,7 +16,7 @@ func TestParallelize(t *testing.T) {
 		cores, want int
 	}{
 		{"few cores", nil, 2, 8},
-		{"many cores", nil, 16, 32},
+		{"many cores", nil, 16, 8},
 		{"the flag is given", []string{"-test.parallel=1"}, 2, 1},
 		{"the flag is given with its default", []string{"-test.parallel=2"}, 2, 2},
 		{"fuzzing", []string{"-test.fuzz=FuzzFrame"}, 2, 2},
@@ -27,7 +27,7 @@ func TestParallelize(t *testing.T) {
 		if err := flags.Parse(c.args); err != nil {
 			t.Fatal(err)
 		}
-		if parallelize(flags, c.cores); *got != c.want {
+		if parallelize(flags); *got != c.want {
 			t.Errorf("%s: %d tests at a time, want %d", c.name, *got, c.want)
 		}
 	}
