@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-package admin
+package admin_test
 
 import (
 	"errors"
 	"slices"
 	"testing"
+
+	"github.com/goddard-mq/goddard/internal/admin"
 )
 
 func TestSomeFail(t *testing.T) {
 	t.Parallel()
-	servers := []NameServer{"one", "two", "three", "four", "five"}
-	done, err := Change("do it", servers, func(n NameServer) error {
+	servers := []admin.NameServer{"one", "two", "three", "four", "five"}
+	done, err := admin.Change("do it", servers, func(n admin.NameServer) error {
 		if n == "two" || n == "four" {
 			return errors.New("cannot")
 		}
@@ -21,7 +23,7 @@ func TestSomeFail(t *testing.T) {
 		}
 		return nil
 	})
-	if !slices.Equal(done, []NameServer{"one", "three"}) {
+	if !slices.Equal(done, []admin.NameServer{"one", "three"}) {
 		t.Errorf("done at %v", done)
 	}
 	want := "do it: done at name server one, name server three, but not at all servers: name server two, name server four: cannot; name server five: other"

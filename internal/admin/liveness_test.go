@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-package admin
+package admin_test
 
 import (
 	"errors"
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -20,7 +21,7 @@ func isOther(code int32) bool { return !isCheck(code) }
 func TestServersWithoutResponse(t *testing.T) {
 	t.Parallel()
 	s := testcluster.StartFreezer(t)
-	a, err := New(Config{NameServers: []string{"127.0.0.1:1"}, Timeout: time.Minute, Patience: time.Second})
+	a, err := admin.New(admin.Config{NameServers: []string{"127.0.0.1:1"}, Timeout: time.Minute, Patience: time.Second})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,12 +56,12 @@ func TestServersWithoutResponse(t *testing.T) {
 
 	// Only the first request to a frozen server is sent.
 	s.Freeze(func(int32) bool { return true })
-	if err := ask(); !errors.Is(err, ErrNoResponse) || !a.Silent(s.Addr) {
+	if err := ask(); !errors.Is(err, admin.ErrNoResponse) || !a.Silent(s.Addr) {
 		t.Fatalf("a frozen server: %v, silent: %t", err, a.Silent(s.Addr))
 	}
 	before := s.Received(isOther)
 	for range 20 {
-		if err := ask(); !errors.Is(err, ErrNoResponse) {
+		if err := ask(); !errors.Is(err, admin.ErrNoResponse) {
 			t.Fatalf("a frozen server: %v", err)
 		}
 	}
@@ -76,14 +77,24 @@ func TestOldNameServerIsNotSilent(t *testing.T) {
 	t.Parallel()
 	s := testcluster.StartFreezer(t)
 	s.Freeze(func(code int32) bool { return code != protocol.GetBrokerClusterInfo })
-	a, err := New(Config{NameServers: []string{s.Addr}, Timeout: time.Minute, Patience: 2 * time.Second})
+	a, err := admin.New(admin.Config{NameServers: []string{s.Addr}, Timeout: time.Minute, Patience: 2 * time.Second})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = a.Close() }()
-	for end := time.Now().Add(time.Minute); !a.responds(s.Addr); time.Sleep(time.Millisecond) {
+	result := make(chan error, 1)
+	go func() {
+		_, err := a.Ask(t.Context(), s.Addr, &remoting.Command{Code: protocol.GetAllTopicConfig})
+		result <- err
+	}()
+	isKnown := func(code int32) bool { return code == protocol.GetBrokerClusterInfo }
+	for end := time.Now().Add(time.Minute); s.Received(isKnown) == 0; time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatal("the name server counts as silent")
+			t.Fatal("the name server is not checked with a request that it knows")
 		}
+	}
+	s.Freeze(nil)
+	if err := <-result; err != nil || a.Silent(s.Addr) {
+		t.Fatalf("a slow request: %v, silent: %t", err, a.Silent(s.Addr))
 	}
 }

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-package admin
+package admin_test
 
 import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -31,23 +32,23 @@ func TestTargets(t *testing.T) {
 	for _, test := range []struct {
 		situation string
 		info      *protocol.ClusterInfo
-		target    Target
+		target    admin.Target
 		want      []string
 		err       string
 	}{
-		{"the only cluster; also a broker without a master", one, Target{}, []string{"a", "b", "s"}, ""},
-		{"a cluster by name", two, Target{Cluster: "D"}, []string{"d"}, ""},
-		{"a broker by name", one, Target{Broker: "b"}, []string{"b"}, ""},
-		{"a broker by address", one, Target{Broker: "a:10911"}, []string{"a"}, ""},
-		{"a broker by name, whatever its cluster", two, Target{Broker: "d"}, []string{"d"}, ""},
-		{"several clusters", two, Target{}, nil, "there are several clusters: choose one of C, D"},
-		{"a cluster that is not there", two, Target{Cluster: "E"}, nil, `no cluster is called "E": there are C, D`},
-		{"a broker that is not there", one, Target{Broker: "z"}, nil, `no broker has the name or address "z": there are a, b, s`},
-		{"a broker of another cluster", two, Target{Cluster: "C", Broker: "d"}, nil, `no broker in cluster C has the name or address "d": there is a`},
-		{"nothing is registered", &protocol.ClusterInfo{}, Target{}, nil, ""},
+		{"the only cluster; also a broker without a master", one, admin.Target{}, []string{"a", "b", "s"}, ""},
+		{"a cluster by name", two, admin.Target{Cluster: "D"}, []string{"d"}, ""},
+		{"a broker by name", one, admin.Target{Broker: "b"}, []string{"b"}, ""},
+		{"a broker by address", one, admin.Target{Broker: "a:10911"}, []string{"a"}, ""},
+		{"a broker by name, whatever its cluster", two, admin.Target{Broker: "d"}, []string{"d"}, ""},
+		{"several clusters", two, admin.Target{}, nil, "there are several clusters: choose one of C, D"},
+		{"a cluster that is not there", two, admin.Target{Cluster: "E"}, nil, `no cluster is called "E": there are C, D`},
+		{"a broker that is not there", one, admin.Target{Broker: "z"}, nil, `no broker has the name or address "z": there are a, b, s`},
+		{"a broker of another cluster", two, admin.Target{Cluster: "C", Broker: "d"}, nil, `no broker in cluster C has the name or address "d": there is a`},
+		{"nothing is registered", &protocol.ClusterInfo{}, admin.Target{}, nil, ""},
 	} {
 		t.Run(test.situation, func(t *testing.T) {
-			got, err := MastersOf(test.info, test.target)
+			got, err := admin.MastersOf(test.info, test.target)
 			if test.err == "" && err != nil || test.err != "" && (err == nil || err.Error() != test.err) {
 				t.Errorf("error %v, want %q", err, test.err)
 			}

@@ -62,7 +62,7 @@ func Transactions(ctx context.Context, a *admin.Conn, t admin.Target, q Transact
 			if q.GivenUp {
 				return nil, errNoGivenUpList
 			}
-			found, err = transactionsInLog(ctx, a, b, &q)
+			found, err = TransactionsInLog(ctx, a, b, &q)
 		}
 		return found, err
 	})

@@ -18,12 +18,12 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// transactionsInLog finds the pending transactions of a broker that cannot list them (RocketMQ). Their half messages
+// TransactionsInLog finds the pending transactions of a broker that cannot list them (RocketMQ). Their half messages
 // are in RMQ_SYS_TRANS_HALF_TOPIC, those that ended are named by the messages of RMQ_SYS_TRANS_OP_HALF_TOPIC, and the
 // group CID_RMQ_SYS_TRANS has committed the offsets from which on both matter.
 //
 // RocketMQ writes the end of a transaction up to 3 s later, and stores a half message again for each check.
-func transactionsInLog(ctx context.Context, a *admin.Conn, b admin.Broker, q *TransactionQuery) ([]Transaction, error) {
+func TransactionsInLog(ctx context.Context, a *admin.Conn, b admin.Broker, q *TransactionQuery) ([]Transaction, error) {
 	ops, err := uncommitted(ctx, a, b, protocol.TopicTransOpHalf)
 	if err != nil {
 		return nil, err
