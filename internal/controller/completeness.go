@@ -18,26 +18,26 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// shortfall describes what one replica lacks of another. The text follows the name of the replica.
-type shortfall string
+// missingData describes what one replica lacks of another. The text follows the name of the replica.
+type missingData string
 
 const (
-	lacksNothing shortfall = ""
-	lacksLog     shortfall = "lacks old messages that have not expired"
-	lacksTier    shortfall = "cannot read the tiered messages (check its tieredStoreURL)"
-	lacksTables  shortfall = "lacks topics, offsets or compacted messages"
-	lacksReport  shortfall = "has not been compared yet"
-	lacksNewest  shortfall = "is still copying acknowledged messages"
+	lacksNothing missingData = ""
+	lacksLog     missingData = "lacks old messages that have not expired"
+	lacksTier    missingData = "cannot read the tiered messages (check its tieredStoreURL)"
+	lacksTables  missingData = "lacks topics, offsets or compacted messages"
+	lacksReport  missingData = "has not been compared yet"
+	lacksNewest  missingData = "is still copying acknowledged messages"
 )
 
-// lasts reports whether the shortfall usually needs an operator.
-func (s shortfall) lasts() bool { return s == lacksLog || s == lacksTier }
+// lasts reports whether the missing data usually needs an operator.
+func (s missingData) lasts() bool { return s == lacksLog || s == lacksTier }
 
-func (s shortfall) at(r *Replica) string { return fmt.Sprintf("broker %d (%s) %s", r.ID, r.Addr, s) }
+func (s missingData) at(r *Replica) string { return fmt.Sprintf("broker %d (%s) %s", r.ID, r.Addr, s) }
 
-// shortfallOf returns what r lacks of the data that other has last reported. Brokers of releases that report no
+// missingAt returns what r lacks of the data that other has last reported. Brokers of releases that report no
 // holdings lack nothing, because a rolling upgrade has to switch masters.
-func (l *Liveness) shortfallOf(now time.Time, g *Group, r, other *Replica) shortfall {
+func (l *Liveness) missingAt(now time.Time, g *Group, r, other *Replica) missingData {
 	own, theirs := l.contactOf(now, g, r), l.contactOf(now, g, other)
 	a, b := &own.Holdings, &theirs.Holdings
 	// A log that ends before the other one begins is outdated as a whole.
@@ -64,22 +64,22 @@ func (l *Liveness) shortfallOf(now time.Time, g *Group, r, other *Replica) short
 
 // canSucceed reports whether r has everything that the master of its group has. The group must have a master.
 func (l *Liveness) canSucceed(now time.Time, g *Group, r *Replica) bool {
-	return l.shortfallOf(now, g, r, g.Replica(g.Master)) == lacksNothing
+	return l.missingAt(now, g, r, g.Replica(g.Master)) == lacksNothing
 }
 
-// shortfallInGroup returns a lasting shortfall of r against any running replica, or against the last copy.
-func (l *Liveness) shortfallInGroup(now time.Time, g *Group, r *Replica) shortfall {
+// missingInGroup returns the data that r lacks for good, compared with each running replica and with the last copy.
+func (l *Liveness) missingInGroup(now time.Time, g *Group, r *Replica) missingData {
 	for _, other := range g.Replicas {
-		if s := l.shortfallOf(now, g, r, other); s.lasts() && l.stillHolds(now, g, other, s) {
+		if s := l.missingAt(now, g, r, other); s.lasts() && l.stillHolds(now, g, other, s) {
 			return s
 		}
 	}
 	return lacksNothing
 }
 
-// stillHolds reports whether a shortfall against r counts. The report of a stopped broker gets older, while the others
+// stillHolds reports whether data that only r has still counts. The report of a stopped broker gets older, while the others
 // go on removing expired messages. So it counts only if the broker was the master, or had the last copy.
-func (l *Liveness) stillHolds(now time.Time, g *Group, r *Replica, s shortfall) bool {
+func (l *Liveness) stillHolds(now time.Time, g *Group, r *Replica, s missingData) bool {
 	if r.ID == g.Master || l.Alive(now, g, r) {
 		return true
 	}
@@ -89,10 +89,10 @@ func (l *Liveness) stillHolds(now time.Time, g *Group, r *Replica, s shortfall) 
 // compareHoldings returns a negative number if a is the more complete replica, and a positive number if b is. A replica
 // that cannot store or read messages gains nothing from being more complete.
 func (l *Liveness) compareHoldings(now time.Time, g *Group, a, b *Replica) (order int) {
-	if l.shortfallOf(now, g, b, a).lasts() && l.handicapOf(now, g, a) != disabled {
+	if l.missingAt(now, g, b, a).lasts() && l.handicapOf(now, g, a) != disabled {
 		order--
 	}
-	if l.shortfallOf(now, g, a, b).lasts() && l.handicapOf(now, g, b) != disabled {
+	if l.missingAt(now, g, a, b).lasts() && l.handicapOf(now, g, b) != disabled {
 		order++
 	}
 	return order
@@ -105,7 +105,7 @@ func (l *Liveness) hasLastCopy(now time.Time, g *Group, r *Replica, leaving ...i
 		if other == r || !g.IsInSync(other.ID) || other.Suspect != "" || slices.Contains(leaving, other.ID) {
 			continue
 		}
-		if s := l.shortfallOf(now, g, other, r); s == lacksNothing || !l.stillHolds(now, g, r, s) {
+		if s := l.missingAt(now, g, other, r); s == lacksNothing || !l.stillHolds(now, g, r, s) {
 			return false
 		}
 		last = true
@@ -119,7 +119,7 @@ func (l *Liveness) noteLastCopies(now time.Time, g *Group) {
 	for _, r := range g.Replicas {
 		if l.Alive(now, g, r) {
 			l.contactOf(now, g, r).lastCopy = slices.ContainsFunc(g.Replicas, func(other *Replica) bool {
-				return g.IsInSync(other.ID) && l.shortfallOf(now, g, other, r) == lacksLog
+				return g.IsInSync(other.ID) && l.missingAt(now, g, other, r) == lacksLog
 			})
 		}
 	}
@@ -180,7 +180,7 @@ func (l *Liveness) checkSuccessor(now time.Time, g *Group, r *Replica) error {
 	if master == nil || !l.Alive(now, g, master) {
 		return nil
 	}
-	s := l.shortfallOf(now, g, r, master)
+	s := l.missingAt(now, g, r, master)
 	if s == lacksNothing {
 		return nil
 	}
@@ -207,7 +207,7 @@ func (l *Liveness) succession(now time.Time, g *Group) protocol.Succession {
 		if master == nil || r == master || r.Registration == 0 || !l.Alive(now, g, r) {
 			continue
 		}
-		s := l.shortfallOf(now, g, r, master)
+		s := l.missingAt(now, g, r, master)
 		if g.IsInSync(r.ID) {
 			if s == lacksNothing {
 				return protocol.Succession{}

@@ -65,7 +65,7 @@ func TestPlannedStepsNeedACompleteSuccessor(t *testing.T) {
 			"a stop":      j.live.successionForStop(j.now, j.g) == nil,
 		}
 		j.slowDisk(1)
-		allowed["relief"] = j.pass(10*time.Second, nil) > 0
+		allowed["switch to a healthier master"] = j.pass(10*time.Second, nil) > 0
 		for step, got := range allowed {
 			if got != c.complete {
 				t.Errorf("%s: %s is allowed: %t", name, step, got)

@@ -35,7 +35,7 @@ func TestOnlyFitFollowersAreElectable(t *testing.T) {
 	}
 }
 
-// The disks of brokers 1 and 3 are nearly full, so only broker 2 could relieve the master.
+// The disks of brokers 1 and 3 are nearly full, so only broker 2 could replace the master.
 func TestMasterIsNotHandedToAnUnfitFollower(t *testing.T) {
 	t.Parallel()
 	for reason, change := range unfitFollowers {

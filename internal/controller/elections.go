@@ -53,7 +53,7 @@ func (el *elections) handoverLocked(g *Group) *Handover {
 	if r, found := el.requested[g.Name]; found && r.Epoch == g.Epoch && time.Since(r.until) < resignTime {
 		return &r.Handover
 	}
-	if h := el.view.live.timeOf(time.Now(), g).relief; h != nil { // all groups of a server at once
+	if h := el.view.live.timeOf(time.Now(), g).healthSwitch; h != nil { // all groups of a server at once
 		return h
 	}
 	if h := el.next; h != nil && h.Group == g.Name && h.Epoch == g.Epoch {
@@ -125,7 +125,7 @@ func (el *elections) elect(e *Elect, reason string, failover bool, done func(Res
 	old := el.view.state.Group(e.Group)
 	previous, set := old.addrsOf([]int64{old.Master}, nil), slices.Clone(old.InSync)
 	el.view.mu.Lock()
-	lacks := el.view.live.shortfallInGroup(time.Now(), old, old.Replica(e.Master))
+	lacks := el.view.live.missingInGroup(time.Now(), old, old.Replica(e.Master))
 	el.view.mu.Unlock()
 	el.electing[e.Group] = true
 	el.proposer.propose(Event{Elect: e}, func(r Result) {

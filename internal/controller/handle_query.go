@@ -94,7 +94,7 @@ func (qs *queries) groupStateLocked(g *Group) protocol.GroupSyncState {
 			replica.Server = qs.view.addrOfNode(*n)
 		}
 		if g.IsInSync(r.ID) {
-			replica.Lacks = string(qs.view.live.shortfallInGroup(now, g, r))
+			replica.Lacks = string(qs.view.live.missingInGroup(now, g, r))
 			s.InSync = append(s.InSync, replica)
 		} else if replica.Alive || g.successorOf(r) == nil {
 			s.NotInSync = append(s.NotInSync, replica)

@@ -200,7 +200,7 @@ func (qs *queries) canJoinSet(group string, id int64) bool {
 	return g != nil && g.Replica(id) != nil && g.Replica(id).Registration > 0
 }
 
-// incompleteBrokers counts the in-sync brokers of a group that have a lasting shortfall.
+// incompleteBrokers counts the in-sync brokers of a group that lack data for good.
 func (qs *queries) incompleteBrokers(group string) (n int) {
 	qs.view.mu.Lock()
 	defer qs.view.mu.Unlock()
@@ -209,7 +209,7 @@ func (qs *queries) incompleteBrokers(group string) (n int) {
 		return 0
 	}
 	for _, r := range g.Replicas {
-		if g.IsInSync(r.ID) && qs.view.live.shortfallInGroup(time.Now(), g, r) != lacksNothing {
+		if g.IsInSync(r.ID) && qs.view.live.missingInGroup(time.Now(), g, r) != lacksNothing {
 			n++
 		}
 	}

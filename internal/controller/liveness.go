@@ -136,8 +136,8 @@ type groupTime struct {
 
 	// fittest is the last time at which no follower was healthier than the master.
 	fittest time.Time
-	// relief is the last result of relieve: the switch to a healthier master, or nil.
-	relief *Handover
+	// healthSwitch is the last result of planHealthSwitch: the switch to a healthier master, or nil.
+	healthSwitch *Handover
 }
 
 // NewLiveness returns a Liveness that has not heard of any broker.

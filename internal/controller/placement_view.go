@@ -114,7 +114,7 @@ func (pl *placer) describeReplicaLocked(now time.Time, g *Group, r *Replica) pro
 		Master:     g.Master == r.ID,
 		LogEnd:     heard.LogEnd,
 		Full:       heard.Full,
-		Incomplete: heard.Health.Incomplete || (master != nil && pl.view.live.shortfallOf(now, g, r, master).lasts()),
+		Incomplete: heard.Health.Incomplete || (master != nil && pl.view.live.missingAt(now, g, r, master).lasts()),
 	}
 }
 

@@ -29,7 +29,7 @@ type Handover struct {
 // Spread returns the next planned switch of a master, or nil if there is none now. It must be called regularly.
 //
 // The switches spread the masters over the servers, so that all servers accept messages. isBetter decides where a
-// master role should go. A switch away from an unhealthy master comes before all others (see relieve).
+// master role should go. A switch away from an unhealthy master comes before all others (see planHealthSwitch).
 func (l *Liveness) Spread(now time.Time, groups []*Group) (next *Handover) {
 	clear(l.masters)
 	clear(l.copying)
@@ -45,10 +45,10 @@ func (l *Liveness) Spread(now time.Time, groups []*Group) (next *Handover) {
 			}
 		}
 	}
-	var relief *Handover
+	var healthSwitch *Handover
 	fewest := 0
 	for _, g := range groups {
-		relief = cmp.Or(relief, l.relieve(now, g))
+		healthSwitch = cmp.Or(healthSwitch, l.planHealthSwitch(now, g))
 		for _, r := range g.Replicas {
 			key := brokerKey{g.Name, r.ID}
 			if !l.isBetter(now, g, r) {
@@ -59,7 +59,7 @@ func (l *Liveness) Spread(now time.Time, groups []*Group) (next *Handover) {
 			if r.Registration == 1 {
 				wait = newSpreadWait
 			}
-			switch l.shortfallOf(now, g, g.Replica(g.Master), r) {
+			switch l.missingAt(now, g, g.Replica(g.Master), r) {
 			case lacksLog:
 				wait = restoreWait
 			case lacksTier:
@@ -78,7 +78,7 @@ func (l *Liveness) Spread(now time.Time, groups []*Group) (next *Handover) {
 			}
 		}
 	}
-	return cmp.Or(relief, next)
+	return cmp.Or(healthSwitch, next)
 }
 
 // isBetter reports whether a broker can become the master of its group at once, is healthy, and either the server of the present master
@@ -99,7 +99,7 @@ func (l *Liveness) isBetter(now time.Time, g *Group, r *Replica) bool {
 	if !l.canSucceed(now, g, r) {
 		return false
 	}
-	if l.shortfallOf(now, g, master, r).lasts() {
+	if l.missingAt(now, g, master, r).lasts() {
 		return true // Consumers get back the messages that a failover has taken from them.
 	}
 	if l.masterLeaves(g) && l.preference(g, r) < 2 {

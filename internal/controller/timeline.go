@@ -28,7 +28,7 @@ func (el *elections) resignationLocked(now time.Time, g *Group, q *protocol.Elec
 		return "its server is impaired: " + string(record.Cause)
 	case el.view.live.contactOf(now, g, master).Full:
 		return "its disk is full or does not work"
-	case el.view.live.timeOf(now, g).relief != nil:
+	case el.view.live.timeOf(now, g).healthSwitch != nil:
 		return "its disk fills up, or its followers get nothing from it"
 	case el.next != nil && el.next.Group == g.Name:
 		return "masters are spread over the servers"

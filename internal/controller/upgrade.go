@@ -54,10 +54,10 @@ type upgrades struct {
 	finishing int            // The number of events that finish the upgrade, and are not applied yet.
 }
 
-// upgradeObstacles returns the controllers and brokers that may not understand the newest format. A server that does
+// upgradeBlockers returns the controllers and brokers that may not understand the newest format. A server that does
 // not run counts whatever it has reported before: it may have been stopped to go back. The leader calls
-// upgradeObstacles on the goroutine of consensus.
-func (up *upgrades) upgradeObstacles(now time.Time) (found dataformat.Obstacles) {
+// upgradeBlockers on the goroutine of consensus.
+func (up *upgrades) upgradeBlockers(now time.Time) (found dataformat.Blockers) {
 	up.view.mu.Lock()
 	defer up.view.mu.Unlock()
 	for _, n := range up.view.state.Nodes {
@@ -97,7 +97,7 @@ func (up *upgrades) getUpgrade(x *remoting.Exchange, done func(*remoting.Command
 		Finished: max(up.view.state.Format, dataformat.LastAutomatic),
 	}
 	if s.Finished < s.Newest {
-		s.Obstacles = up.upgradeObstacles(time.Now())
+		s.Blockers = up.upgradeBlockers(time.Now())
 		s.Inherits = q.Group == up.view.state.DefaultGroup || up.view.state.Mirror.Group(q.Group) != nil
 	}
 	done(&remoting.Command{Body: javajson.Marshal(&s, javajson.Standard)}, nil)
@@ -110,7 +110,7 @@ func (up *upgrades) finishUpgrade(x *remoting.Exchange, done func(*remoting.Comm
 		return
 	}
 	now := time.Now()
-	if found := up.upgradeObstacles(now); len(found) > 0 {
+	if found := up.upgradeBlockers(now); len(found) > 0 {
 		done(nil, protocol.Errorf(protocol.ControllerInvalidRequest,
 			"not all servers are known to understand data format %d: %s", dataformat.Current, found))
 		return

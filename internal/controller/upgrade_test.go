@@ -55,11 +55,11 @@ func (u *upgrading) brokerReports(id int64, format int, ago time.Duration) {
 func TestWhatKeepsAnUpgradeFromFinishing(t *testing.T) {
 	t.Parallel()
 	const current, older = dataformat.Current, dataformat.V4
-	startServer := protocol.UpgradeObstacle{Step: "start three:1 or remove it with 'goddard cluster remove'"}
-	startBroker := protocol.UpgradeObstacle{Step: "start three:2 or remove it from the group (its format is unknown)"}
+	startServer := protocol.UpgradeBlocker{Step: "start three:1 or remove it with 'goddard cluster remove'"}
+	startBroker := protocol.UpgradeBlocker{Step: "start three:2 or remove it from the group (its format is unknown)"}
 	for situation, row := range map[string]struct {
 		change func(*upgrading)
-		want   dataformat.Obstacles
+		want   dataformat.Blockers
 	}{
 		"all servers run the newest version": {func(*upgrading) {}, nil},
 		"a server responds just in time": {
@@ -68,38 +68,38 @@ func TestWhatKeepsAnUpgradeFromFinishing(t *testing.T) {
 		},
 		"a server with the newest version was stopped": {
 			func(u *upgrading) { u.controllerReports(3, current, runningTimeout+time.Millisecond) },
-			dataformat.Obstacles{startServer},
+			dataformat.Blockers{startServer},
 		},
 		"a server with an older version was stopped": {
 			func(u *upgrading) { u.controllerReports(3, older, time.Minute) },
-			dataformat.Obstacles{startServer},
+			dataformat.Blockers{startServer},
 		},
 		"a server has never reported its format": {
 			func(u *upgrading) { delete(u.formats, 3) },
-			dataformat.Obstacles{startServer},
+			dataformat.Blockers{startServer},
 		},
 		"a server runs an older version": {
 			func(u *upgrading) { u.controllerReports(3, older, 0) },
-			dataformat.Obstacles{{Step: "upgrade three:1", Older: true}},
+			dataformat.Blockers{{Step: "upgrade three:1", Older: true}},
 		},
 		"a server was stopped together with its broker": {
 			func(u *upgrading) {
 				u.controllerReports(3, current, time.Minute)
 				u.brokerReports(2, current, time.Minute)
 			},
-			dataformat.Obstacles{startServer},
+			dataformat.Blockers{startServer},
 		},
 		"a broker with the newest version was stopped": {
 			func(u *upgrading) { u.brokerReports(2, current, time.Minute) },
-			dataformat.Obstacles{startBroker},
+			dataformat.Blockers{startBroker},
 		},
 		"a broker was restarted and has sent no heartbeat yet": {
 			func(u *upgrading) { u.group.Replica(2).Registration++ },
-			dataformat.Obstacles{startBroker},
+			dataformat.Blockers{startBroker},
 		},
 		"a broker runs an older version": {
 			func(u *upgrading) { u.brokerReports(2, older, 0) },
-			dataformat.Obstacles{{Step: "upgrade three:2 (format 4)", Older: true}},
+			dataformat.Blockers{{Step: "upgrade three:2 (format 4)", Older: true}},
 		},
 		"a broker with a new disk has replaced a stopped one": {
 			func(u *upgrading) {
@@ -111,8 +111,8 @@ func TestWhatKeepsAnUpgradeFromFinishing(t *testing.T) {
 	} {
 		u := newUpgrading()
 		row.change(u)
-		if got := u.upgradeObstacles(u.now); !slices.Equal(got, row.want) {
-			t.Errorf("%s: obstacles %+v, want %+v", situation, got, row.want)
+		if got := u.upgradeBlockers(u.now); !slices.Equal(got, row.want) {
+			t.Errorf("%s: blockers %+v, want %+v", situation, got, row.want)
 		}
 	}
 }

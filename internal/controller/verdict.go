@@ -131,20 +131,20 @@ func (l *Liveness) electable(now time.Time, g *Group) []*Replica {
 	})
 }
 
-// reliefWait is how long a follower must normally have been healthier than the master before it replaces the master.
+// healthSwitchWait is how long a follower must normally have been healthier than the master before it replaces the master.
 // The wait keeps a brief difference in health from changing the master.
 //
 // For example, the disks of a group often fill up together, but are measured up to a second apart. For that second, a
 // follower seems to have more free space than the master.
-const reliefWait = 1500 * time.Millisecond
+const healthSwitchWait = 1500 * time.Millisecond
 
-// relieve decides whether the master of group g, which still runs, should be replaced. The possible reasons are that a
-// follower is healthier, or that the followers cannot copy messages from the master. relieve returns the planned switch
+// planHealthSwitch decides whether the master of group g, which still runs, should be replaced. The possible reasons are that a
+// follower is healthier, or that the followers cannot copy messages from the master. planHealthSwitch returns the planned switch
 // to the best follower, or nil if the master should stay for now. It must be called regularly.
-func (l *Liveness) relieve(now time.Time, g *Group) *Handover {
+func (l *Liveness) planHealthSwitch(now time.Time, g *Group) *Handover {
 	master := g.Replica(g.Master)
 	t := l.timeOf(now, g)
-	t.relief = nil
+	t.healthSwitch = nil
 	if master == nil || !l.Alive(now, g, master) {
 		return nil
 	}
@@ -162,13 +162,13 @@ func (l *Liveness) relieve(now time.Time, g *Group) *Handover {
 	}
 	if next == nil {
 		t.fittest = now
-	} else if stranded || l.verdict[serverOf(master)].Acute || now.Sub(t.fittest) >= reliefWait {
-		// The follower has been healthier for reliefWait, or there is a reason to replace the master at once:
+	} else if stranded || l.verdict[serverOf(master)].Acute || now.Sub(t.fittest) >= healthSwitchWait {
+		// The follower has been healthier for healthSwitchWait, or there is a reason to replace the master at once:
 		//   - No follower can copy from the master (stranded).
 		//   - The health check has confirmed that the master's server has a lasting problem (Acute).
-		t.relief = &Handover{Group: g.Name, Epoch: g.Epoch, To: next.ID, Urgent: true}
+		t.healthSwitch = &Handover{Group: g.Name, Epoch: g.Epoch, To: next.ID, Urgent: true}
 	}
-	return t.relief
+	return t.healthSwitch
 }
 
 // startingSet returns the in-sync set with which a new master begins. Sends normally wait for the followers in that

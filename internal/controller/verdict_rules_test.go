@@ -25,11 +25,11 @@ func (e *election) diskAt(id, percent int64) {
 	e.beat(id, Heartbeat{Health: health.Report{DiskPercent: percent, DiskLimitPercent: 85}})
 }
 
-func TestWhenAMasterIsRelieved(t *testing.T) {
+func TestWhenAMasterIsReplacedByAHealthierOne(t *testing.T) {
 	t.Parallel()
 	for situation, row := range map[string]struct {
 		event       func(*election)
-		soon, later bool // whether a switch is due at once, and after reliefWait
+		soon, later bool // whether a switch is due at once, and after healthSwitchWait
 	}{
 		"a healthy master":         {func(*election) {}, false, false},
 		"a present symptom":        {func(e *election) { e.blame(1, health.SlowDisk, true) }, true, true},
@@ -41,18 +41,18 @@ func TestWhenAMasterIsRelieved(t *testing.T) {
 		}, false, false},
 	} {
 		e := newElection()
-		e.relieve(e.now, e.g)
+		e.planHealthSwitch(e.now, e.g)
 		e.after(time.Minute, 1, 2, 3)
-		e.relieve(e.now, e.g) // the wait counts from the last time at which the master was the fittest
+		e.planHealthSwitch(e.now, e.g) // the wait counts from the last time at which the master was the fittest
 		row.event(e)
-		soon := e.relieve(e.now, e.g) != nil
-		e.after(reliefWait, 1, 2, 3)
+		soon := e.planHealthSwitch(e.now, e.g) != nil
+		e.after(healthSwitchWait, 1, 2, 3)
 		row.event(e)
-		if later := e.relieve(e.now, e.g) != nil; soon != row.soon || later != row.later {
+		if later := e.planHealthSwitch(e.now, e.g) != nil; soon != row.soon || later != row.later {
 			t.Errorf("%s: a switch at once: %t, later: %t", situation, soon, later)
 		}
 		e.verdict = nil
-		if h := e.relieve(e.now, e.g); h != nil {
+		if h := e.planHealthSwitch(e.now, e.g); h != nil {
 			t.Errorf("%s: the switch %+v outlasts its reason", situation, h)
 		}
 	}

@@ -94,7 +94,7 @@ func testMayStopNoticesADrain(t *testing.T) {
 	var stopping sync.WaitGroup
 	defer stopping.Wait()
 	stopping.Go(func() { c.servers[0].stop() })
-	eventually(t, "the draining server is an obstacle", func() bool {
+	eventually(t, "the draining server is a blocker", func() bool {
 		r := run(t, "", c.command("cluster", "may-stop", c.servers[1].nameServer)...)
 		return r.code == 1 && strings.Contains(r.err, c.servers[0].nameServer+" is about to stop")
 	})

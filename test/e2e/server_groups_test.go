@@ -113,8 +113,8 @@ func TestGroupsAreAdded(t *testing.T) { virtual.Test(t, testGroupsAreAdded) }
 
 func testGroupsAreAdded(t *testing.T) {
 	first := start(t, setup{command: "server"})
-	obstacle := filepath.Join(first.data, "store-broker-b")
-	if err := os.WriteFile(obstacle, nil, 0o600); err != nil {
+	blocker := filepath.Join(first.data, "store-broker-b")
+	if err := os.WriteFile(blocker, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	c := &cluster{t: t, servers: []*server{first}}
@@ -122,7 +122,7 @@ func testGroupsAreAdded(t *testing.T) {
 		c.servers = append(c.servers, start(t, setup{command: "server", join: []string{first.nameServer}, groups: 2}))
 	}
 	eventually(t, "the broker of the second group cannot start", func() bool { return strings.Contains(first.log.String(), "cannot start the broker of a further group") })
-	if err := os.Remove(obstacle); err != nil {
+	if err := os.Remove(blocker); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "all brokers of both groups are in sync, with masters on different servers", func() bool {

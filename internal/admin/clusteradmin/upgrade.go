@@ -15,13 +15,13 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// UpgradeOf returns the state of the upgrade of several broker groups together: the lowest finished format, all obstacles, and the earliest
+// UpgradeOf returns the state of the upgrade of several broker groups together: the lowest finished format, all blockers, and the earliest
 // automatic end. It asks one broker of each group.
 func UpgradeOf(ctx context.Context, a *admin.Conn, brokers []admin.Broker) (all protocol.UpgradeStatus, err error) {
 	each, err := admin.Each("ask for the state of the upgrade", brokers, func(b admin.Broker) (*protocol.UpgradeStatus, error) {
 		resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.GetUpgrade})
 		if protocol.HasCode(err, protocol.RequestCodeNotSupported) {
-			return &protocol.UpgradeStatus{Finished: dataformat.LastAutomatic, Obstacles: []protocol.UpgradeObstacle{{Step: "upgrade " + b.Addr, Older: true}}}, nil
+			return &protocol.UpgradeStatus{Finished: dataformat.LastAutomatic, Blockers: []protocol.UpgradeBlocker{{Step: "upgrade " + b.Addr, Older: true}}}, nil
 		}
 		if err != nil {
 			return nil, err
@@ -41,7 +41,7 @@ func UpgradeOf(ctx context.Context, a *admin.Conn, brokers []admin.Broker) (all 
 		if s.Automatic && (!all.Automatic || s.SecondsLeft < all.SecondsLeft) {
 			all.Automatic, all.SecondsLeft = true, s.SecondsLeft
 		}
-		all.Newest, all.Mirror, all.Obstacles = max(all.Newest, s.Newest), all.Mirror || s.Mirror, append(all.Obstacles, s.Obstacles...)
+		all.Newest, all.Mirror, all.Blockers = max(all.Newest, s.Newest), all.Mirror || s.Mirror, append(all.Blockers, s.Blockers...)
 	}
 	return all, nil
 }
@@ -52,7 +52,7 @@ func CheckUpgrade(ctx context.Context, a *admin.Conn, t admin.Target) (masters [
 	if err != nil {
 		return nil, s, err
 	}
-	// A master of an older version sees no obstacle, because it checks only for its own newest format.
+	// A master of an older version sees no blocker, because it checks only for its own newest format.
 	infos, _ := ExtendedNodeInfos(ctx, a, t) // the masters report the brokers that do not respond
 	if older := olderBrokers(infos); len(older) > 0 {
 		return nil, s, fmt.Errorf("the upgrade cannot be finished yet: %s", older)
@@ -60,8 +60,8 @@ func CheckUpgrade(ctx context.Context, a *admin.Conn, t admin.Target) (masters [
 	switch s, err = UpgradeOf(ctx, a, brokers); {
 	case err != nil:
 		return nil, s, err
-	case len(s.Obstacles) > 0:
-		return nil, s, fmt.Errorf("the upgrade cannot be finished yet: %s", dataformat.Obstacles(s.Obstacles))
+	case len(s.Blockers) > 0:
+		return nil, s, fmt.Errorf("the upgrade cannot be finished yet: %s", dataformat.Blockers(s.Blockers))
 	case s.Mirror:
 		return nil, s, errors.New("this cluster is a mirror, and takes the data format of its source: finish the upgrade there")
 	}
@@ -75,7 +75,7 @@ func CheckUpgrade(ctx context.Context, a *admin.Conn, t admin.Target) (masters [
 }
 
 // olderBrokers returns the brokers that report a lower data format than another broker does.
-func olderBrokers(infos []NodeInfo) (older dataformat.Obstacles) {
+func olderBrokers(infos []NodeInfo) (older dataformat.Blockers) {
 	newest := 0
 	for _, n := range infos {
 		newest = max(newest, int(n.Number(protocol.FormatKey)))

@@ -17,10 +17,10 @@ import (
 
 // Answer says whether a server may stop.
 type Answer struct {
-	Server    string     `json:"server"`
-	MayStop   bool       `json:"mayStop"`
-	Reserved  bool       `json:"reserved"` // Other callers count the server as stopped.
-	Obstacles []Obstacle `json:"obstacles"`
+	Server   string    `json:"server"`
+	MayStop  bool      `json:"mayStop"`
+	Reserved bool      `json:"reserved"` // Other callers count the server as stopped.
+	Blockers []Blocker `json:"obstacles"`
 
 	stage   string // the announcement that the server holds
 	allStop bool   // A stop is announced for every responding server.
@@ -29,12 +29,12 @@ type Answer struct {
 
 // isFinal reports whether waiting cannot improve the answer.
 func (a *Answer) isFinal() bool {
-	return !slices.ContainsFunc(a.Obstacles, func(o Obstacle) bool { return !o.Permanent })
+	return !slices.ContainsFunc(a.Blockers, func(o Blocker) bool { return !o.Permanent })
 }
 
 // hasLeader reports whether the controllers have a leader.
 func (a *Answer) hasLeader() bool {
-	return !slices.ContainsFunc(a.Obstacles, func(o Obstacle) bool { return o.Kind == NoLeader })
+	return !slices.ContainsFunc(a.Blockers, func(o Blocker) bool { return o.Kind == NoLeader })
 }
 
 // check returns whether the server with an address may stop now. It changes nothing.
@@ -46,8 +46,8 @@ func check(ctx context.Context, conn *admin.Conn, server string) (*Answer, error
 	if err := s.readSettings(ctx, conn, server); err != nil {
 		return nil, err
 	}
-	answer := &Answer{Server: server, Obstacles: s.obstacles(server), allStop: s.allStop(), down: s.isDown(server)}
-	answer.MayStop = len(answer.Obstacles) == 0
+	answer := &Answer{Server: server, Blockers: s.blockers(server), allStop: s.allStop(), down: s.isDown(server)}
+	answer.MayStop = len(answer.Blockers) == 0
 	if report := s.reports[server]; report != nil {
 		answer.stage = report.Stop
 	}

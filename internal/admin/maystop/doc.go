@@ -3,7 +3,7 @@
 
 // Package maystop answers whether a server of a cluster may stop now. RocketMQ has nothing like it.
 //
-// An obstacle is a reason why a server may not stop now. An obstacle is permanent if it remains even when all servers
+// A blocker is a reason why a server may not stop now. A blocker is permanent if it remains even when all servers
 // are healthy. An example is that the server runs the only replica of a broker group.
 //
 // The answer "may stop" is valid only while the other servers keep running. If one of them stops, the caller must ask

@@ -38,7 +38,7 @@ type Question struct {
 	Server string // the address of the server's controller
 
 	Reserve       bool // After a "yes", other callers count the server as stopped.
-	Wait          bool // Ask repeats the check until the answer is "yes", or only permanent obstacles remain.
+	Wait          bool // Ask repeats the check until the answer is "yes", or only permanent blockers remain.
 	UnlessAllStop bool // The wait ends with ErrAllStop if every running server waits in this way.
 
 	// AllStopWait is how long all running servers must have waited for ErrAllStop. A server that has stopped has this

@@ -12,10 +12,10 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Kind is the kind of an Obstacle. Scripts depend on the values.
+// Kind is the kind of a Blocker. Scripts depend on the values.
 type Kind string
 
-// These are the kinds of obstacles.
+// These are the kinds of blockers.
 const (
 	NoLeader       Kind = "noLeader"       // The controllers could not elect another master.
 	Quorum         Kind = "quorum"         // The controllers would lose their majority.
@@ -24,11 +24,11 @@ const (
 	NoSuccessor    Kind = "noSuccessor"    // The other replicas of a group lack messages that its master has.
 )
 
-// Obstacle is a reason why a server may not stop.
-type Obstacle struct {
+// Blocker is a reason why a server may not stop.
+type Blocker struct {
 	Kind      Kind   `json:"kind"`
 	Group     string `json:"group,omitempty"`
-	Permanent bool   `json:"permanent"` // Waiting does not remove the obstacle.
+	Permanent bool   `json:"permanent"` // Waiting does not remove the blocker.
 	Text      string `json:"text"`
 }
 
@@ -94,24 +94,24 @@ func (s *survey) allStop() bool {
 	return true
 }
 
-// obstacles returns the reasons why a server may not stop. The result is empty, but not nil, if the server may stop.
-func (s *survey) obstacles(server string) []Obstacle {
-	found := []Obstacle{}
+// blockers returns the reasons why a server may not stop. The result is empty, but not nil, if the server may stop.
+func (s *survey) blockers(server string) []Blocker {
+	found := []Blocker{}
 	if s.Leader == "" {
 		text := "the controllers have no leader, so they could not elect other masters"
-		return append(found, Obstacle{Kind: NoLeader, Text: text})
+		return append(found, Blocker{Kind: NoLeader, Text: text})
 	}
 	if s.isDown(server) {
 		return found
 	}
-	found = append(found, s.quorumObstacles(server)...)
+	found = append(found, s.quorumBlockers(server)...)
 	for _, g := range s.Groups {
-		found = append(found, s.groupObstacles(server, g)...)
+		found = append(found, s.groupBlockers(server, g)...)
 	}
 	return found
 }
 
-func (s *survey) quorumObstacles(server string) []Obstacle {
+func (s *survey) quorumBlockers(server string) []Blocker {
 	votes := false
 	otherVoters := 0
 	var absent []string
@@ -133,15 +133,15 @@ func (s *survey) quorumObstacles(server string) []Obstacle {
 		return nil
 	case len(absent) > 0:
 		text := "the controllers would lose their majority: " + strings.Join(absent, ", ")
-		return []Obstacle{{Kind: Quorum, Text: text}}
+		return []Blocker{{Kind: Quorum, Text: text}}
 	}
 	text := "the controllers would lose their majority, because the cluster has fewer than three voting servers"
-	return []Obstacle{{Kind: Quorum, Permanent: true, Text: text}}
+	return []Blocker{{Kind: Quorum, Permanent: true, Text: text}}
 }
 
-// groupObstacles requires all other replicas of a group, and not just one. Otherwise a rolling restart could leave the
+// groupBlockers requires all other replicas of a group, and not just one. Otherwise a rolling restart could leave the
 // newest messages on a single disk.
-func (s *survey) groupObstacles(server string, g protocol.GroupState) []Obstacle {
+func (s *survey) groupBlockers(server string, g protocol.GroupState) []Blocker {
 	// A replica that is not in sync cannot become the master, so its group loses nothing.
 	if !hasInSyncReplica(g, server) {
 		return nil
@@ -168,13 +168,13 @@ func (s *survey) groupObstacles(server string, g protocol.GroupState) []Obstacle
 	switch {
 	case len(absent) > 0:
 		text := fmt.Sprintf("group %s lacks another replica: %s", g.Name, strings.Join(absent, ", "))
-		return []Obstacle{{Kind: ReplicaMissing, Group: g.Name, Text: text}}
+		return []Blocker{{Kind: ReplicaMissing, Group: g.Name, Text: text}}
 	case present < needed:
 		text := fmt.Sprintf("group %s would have %d in-sync replicas, but needs %d", g.Name, present, needed)
-		return []Obstacle{{Kind: TooFewReplicas, Group: g.Name, Permanent: true, Text: text}}
+		return []Blocker{{Kind: TooFewReplicas, Group: g.Name, Permanent: true, Text: text}}
 	case g.Succession != nil && slices.ContainsFunc(g.Brokers, isMasterHere):
 		text := fmt.Sprintf("the master of group %s has no complete successor: %s", g.Name, g.Succession.Lack)
-		return []Obstacle{{Kind: NoSuccessor, Group: g.Name, Permanent: !g.Succession.Expected, Text: text}}
+		return []Blocker{{Kind: NoSuccessor, Group: g.Name, Permanent: !g.Succession.Expected, Text: text}}
 	}
 	return nil
 }

@@ -28,7 +28,7 @@ func healthy(servers, replicas int) *survey {
 	return s
 }
 
-func TestObstacles(t *testing.T) {
+func TestBlockers(t *testing.T) {
 	t.Parallel()
 	replica := func(s *survey, i int) *protocol.BrokerState { return &s.Groups[0].Brokers[i] }
 	copying := func(s *survey) {
@@ -39,7 +39,7 @@ func TestObstacles(t *testing.T) {
 	for name, c := range map[string]struct {
 		servers, replicas int
 		change            func(*survey)
-		want              string // the obstacles to stopping b; "!" marks a permanent one
+		want              string // the blockers to stopping b; "!" marks a permanent one
 	}{
 		"all is well":            {3, 3, func(*survey) {}, ""},
 		"no leader":              {3, 3, func(s *survey) { s.Leader = "" }, "noLeader"},
@@ -86,7 +86,7 @@ func TestObstacles(t *testing.T) {
 		s := healthy(c.servers, c.replicas)
 		c.change(s)
 		var kinds []string
-		for _, o := range s.obstacles("b") {
+		for _, o := range s.blockers("b") {
 			kind := fmt.Sprint(o.Kind)
 			if o.Permanent {
 				kind += "!"

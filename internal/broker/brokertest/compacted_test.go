@@ -236,8 +236,8 @@ func TestFullDiskLosesNoLastValue(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t, smallTieredFiles)
 	r := startWith(t, cfg, func(d *broker.Deps) { d.FS = usedDisk{vfs.OS, cfg.Store.Root} })
-	obstacle := filepath.Join(cfg.Store.Root, "compacted")
-	r.noError(os.WriteFile(obstacle, nil, 0o600))
+	blocker := filepath.Join(cfg.Store.Root, "compacted")
+	r.noError(os.WriteFile(blocker, nil, 0o600))
 	r.setAttributes("T", compaction).is(protocol.Success, "")
 	r.sendValues("T", "a1 b1 a2")
 	bulk := r.topic()
@@ -248,7 +248,7 @@ func TestFullDiskLosesNoLastValue(t *testing.T) {
 		return strings.Contains(r.trySend(bulk, "x", nil).Remark, "compacted topics cannot be copied")
 	})
 	r.hasValues("T", "a1@0 b1@1 a2@2")
-	r.noError(os.Remove(obstacle))
+	r.noError(os.Remove(blocker))
 	r.hasValues("T", "b1@1 a2@2")
 }
 

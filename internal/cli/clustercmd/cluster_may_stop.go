@@ -121,7 +121,7 @@ func printNoAnswer(cmd *cobra.Command, format, server string, release bool, fail
 	if format != "json" {
 		return failure
 	}
-	result := map[string]any{"mayStop": false, "reserved": false, "obstacles": []maystop.Obstacle{}}
+	result := map[string]any{"mayStop": false, "reserved": false, "obstacles": []maystop.Blocker{}}
 	if release {
 		result = map[string]any{"released": false}
 	}
@@ -140,20 +140,20 @@ func printReleased(cmd *cobra.Command, format, server string, outcome maystop.Ou
 	return err
 }
 
-// reportWaiting returns a function that prints the obstacles of an answer whenever they have changed.
+// reportWaiting returns a function that prints the blockers of an answer whenever they have changed.
 func reportWaiting(cmd *cobra.Command) func(*maystop.Answer) {
 	printed := ""
 	return func(answer *maystop.Answer) {
-		if text := obstacleLines(answer); text != printed {
+		if text := blockerLines(answer); text != printed {
 			cmd.PrintErrf("%s has to wait:%s\n", answer.Server, text)
 			printed = text
 		}
 	}
 }
 
-func obstacleLines(answer *maystop.Answer) string {
+func blockerLines(answer *maystop.Answer) string {
 	var lines strings.Builder
-	for _, o := range answer.Obstacles {
+	for _, o := range answer.Blockers {
 		lines.WriteString("\n  " + o.Text)
 	}
 	return lines.String()
@@ -168,7 +168,7 @@ func printMayStop(cmd *cobra.Command, format string, answer *maystop.Answer) err
 		_, err = fmt.Fprintln(cmd.OutOrStdout(), answer.Server, "may stop")
 	}
 	if err == nil && !answer.MayStop {
-		return fmt.Errorf("%s may not stop now:%s", answer.Server, obstacleLines(answer))
+		return fmt.Errorf("%s may not stop now:%s", answer.Server, blockerLines(answer))
 	}
 	return err
 }

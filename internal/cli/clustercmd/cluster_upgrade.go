@@ -92,8 +92,8 @@ func upgradeText(s protocol.UpgradeStatus) string {
 	switch left := time.Duration(s.SecondsLeft) * time.Second; {
 	case s.Finished >= s.Newest:
 		return ""
-	case len(s.Obstacles) > 0:
-		next = dataformat.Obstacles(s.Obstacles).String() + "; then " + next
+	case len(s.Blockers) > 0:
+		next = dataformat.Blockers(s.Blockers).String() + "; then " + next
 	case s.Mirror:
 		next += " at the source of this mirror"
 	case s.Automatic && left >= 48*time.Hour:

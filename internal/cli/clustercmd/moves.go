@@ -162,7 +162,7 @@ func waitForMoves(cmd *cobra.Command, a *admin.Conn, begins logBegins, finished 
 			if steps != lastSteps || bytes < lastBytes {
 				advanced = time.Now()
 			}
-			lastSteps, lastBytes, why = steps, bytes, obstacle(p)
+			lastSteps, lastBytes, why = steps, bytes, blocker(p)
 			bar.Total.Store(max(bar.Total.Load(), bytes))
 			bar.Done.Store(bar.Total.Load() - bytes)
 			bar.Copied.Store(bar.Done.Load())
@@ -183,8 +183,8 @@ func waitForMoves(cmd *cobra.Command, a *admin.Conn, begins logBegins, finished 
 	}
 }
 
-// obstacle returns what keeps a move from proceeding, or "".
-func obstacle(p *protocol.Placement) string {
+// blocker returns what keeps a move from proceeding, or "".
+func blocker(p *protocol.Placement) string {
 	for i := range p.Groups {
 		g := &p.Groups[i]
 		if !g.Moving() {

@@ -18,9 +18,9 @@ func TestMoveNamesMissingSuccessor(t *testing.T) {
 			{Runs: true, InSync: true, Incomplete: true},
 			{Runs: true, InSync: true, Master: true, Move: protocol.MoveLeaving},
 		}
-		why := obstacle(&protocol.Placement{Groups: []protocol.PlacedGroup{{Name: "broker-a", Replicas: replicas}}})
+		why := blocker(&protocol.Placement{Groups: []protocol.PlacedGroup{{Name: "broker-a", Replicas: replicas}}})
 		if strings.Contains(why, "goddard cluster elect broker-a") != incomplete {
-			t.Errorf("all successors incomplete: %t, the obstacle is %q", incomplete, why)
+			t.Errorf("all successors incomplete: %t, the blocker is %q", incomplete, why)
 		}
 		if state := replicaState(&replicas[0]); strings.Contains(state, "cannot take over") != incomplete {
 			t.Errorf("incomplete: %t, the state is %q", incomplete, state)

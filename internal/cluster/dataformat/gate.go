@@ -171,7 +171,7 @@ func (g *Gate) FinishAndRaise(version int) error {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if found := g.obstaclesLocked(members, version); len(found) > 0 {
+	if found := g.blockersLocked(members, version); len(found) > 0 {
 		return fmt.Errorf("data format %d is needed, but %w: %s", version, ErrNotAll, found)
 	}
 	return g.raiseLocked(version)

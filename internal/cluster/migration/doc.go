@@ -12,7 +12,7 @@
 //     means that a Goddard cluster copies the Java cluster.
 //   - A rule checks the Java broker's data or features for one problem.
 //   - A [Finding] is a problem that a rule has found. It is a warning, a loss that an operator can choose to accept, or
-//     an obstacle that makes some of the ways impossible.
+//     a blocker that makes some of the ways impossible.
 //   - A [Plan] holds the chosen way and the commands for one broker group.
 //
 // Check applies the rules to a running Java broker, for the commands 'migrate check', 'broker promote' and 'mirror

@@ -193,13 +193,13 @@ func (p *plan) level(groups []int) {
 		slices.SortFunc(order, func(a, b int) int { return cmp.Or(p.load[a]-p.load[b], a-b) })
 		moved = false
 		for i := len(order) - 1; i > 0 && !moved; i-- {
-			moved = p.relieve(order[i], order, groups)
+			moved = p.moveReplicaFrom(order[i], order, groups)
 		}
 	}
 }
 
-// relieve moves one replica of a server to the first possible one of others, which are sorted by load. It reports whether there is one.
-func (p *plan) relieve(from int, others, groups []int) bool {
+// moveReplicaFrom moves one replica of a server to the first possible one of others, which are sorted by load. It reports whether there is one.
+func (p *plan) moveReplicaFrom(from int, others, groups []int) bool {
 	var own []int
 	for _, g := range groups {
 		if p.has(g, from) {

@@ -21,13 +21,13 @@ type UpgradeHeader struct {
 
 // UpgradeStatus describes the upgrade of a broker group, or of the cluster of a controller.
 type UpgradeStatus struct {
-	Newest    int               `json:"newestFormat"`   // the highest data format that the responding server understands
-	Finished  int               `json:"finishedFormat"` // the highest data format that may be written
-	Obstacles []UpgradeObstacle `json:"obstacles,omitempty"`
+	Newest   int              `json:"newestFormat"`   // the highest data format that the responding server understands
+	Finished int              `json:"finishedFormat"` // the highest data format that may be written
+	Blockers []UpgradeBlocker `json:"obstacles,omitempty"`
 
 	// Only brokers set the following fields.
 	Waiting []string `json:"waiting,omitempty"` // the features that need a higher format than Finished
-	// Automatic is set if the upgrade finishes by itself after SecondsLeft without obstacles.
+	// Automatic is set if the upgrade finishes by itself after SecondsLeft without blockers.
 	Automatic   bool  `json:"automatic,omitempty"`
 	SecondsLeft int64 `json:"secondsLeft,omitempty"`
 	Mirror      bool  `json:"mirror,omitempty"` // the upgrade finishes with that of the mirror's source
@@ -37,8 +37,8 @@ type UpgradeStatus struct {
 	Inherits bool `json:"inherits,omitempty"`
 }
 
-// UpgradeObstacle is a server that keeps a data format from rising.
-type UpgradeObstacle struct {
+// UpgradeBlocker is a server that keeps a data format from rising.
+type UpgradeBlocker struct {
 	Step  string `json:"step"`            // what an operator has to do
 	Older bool   `json:"older,omitempty"` // the server has an older version. Otherwise its version is unknown
 }

@@ -23,7 +23,7 @@ func TestOnlyCompleteReplicaBecomesTheMasterAgain(t *testing.T) {
 		master := w.serverIn("master")
 		answer, err := (&maystop.Question{Conn: w.admin(), Server: master.addr()}).Ask(w.ctx)
 		w.must(err)
-		if answer.MayStop || answer.Obstacles[0].Kind != maystop.NoSuccessor {
+		if answer.MayStop || answer.Blockers[0].Kind != maystop.NoSuccessor {
 			w.failf("may-stop answers %+v", answer)
 		}
 		logged := w.history.follow(master.Host)

@@ -24,15 +24,15 @@ type sent struct {
 	born int64
 }
 
-// trail is the newest known record of a transaction.
-type trail struct {
+// newestRecord is the newest known record of a transaction.
+type newestRecord struct {
 	position
 	of sent
 }
 
-func (h *Half) trail() *trail {
+func (h *Half) asNewest() *newestRecord {
 	r := h.Record
-	return &trail{position{r.QueueOffset, r.PhysicalOffset}, sent{h.identity(), r.BornTimestamp}}
+	return &newestRecord{position{r.QueueOffset, r.PhysicalOffset}, sent{h.identity(), r.BornTimestamp}}
 }
 
 // decodeGivenUp is like Decode, but also accepts the copy in TRANS_CHECK_MAX_TIME_TOPIC.
@@ -51,15 +51,15 @@ func (m *Manager) resends() *protocol.Resends {
 	return new(m.cfg.Resends())
 }
 
-// findNewest moves each trail to the newest record of its transaction in a topic, if there is a later one. It asks the
+// findNewest moves each of newest to the last record of its transaction in a topic, if there is a later one. It asks the
 // key index, and reads the topic where the index is off or incomplete.
-func (m *Manager) findNewest(topic string, trails ...*trail) error {
-	wanted := map[sent][]*trail{}
-	for _, t := range trails {
+func (m *Manager) findNewest(topic string, newest ...*newestRecord) error {
+	wanted := map[sent][]*newestRecord{}
+	for _, t := range newest {
 		wanted[t.of] = append(wanted[t.of], t)
 	}
 	note := func(h *Half) bool {
-		found := h.trail()
+		found := h.asNewest()
 		for _, t := range wanted[found.of] {
 			if found.physicalOffset > t.physicalOffset {
 				t.position = found.position
@@ -68,7 +68,7 @@ func (m *Manager) findNewest(topic string, trails ...*trail) error {
 		return true
 	}
 	readFrom := int64(math.MaxInt64)
-	for _, t := range trails {
+	for _, t := range newest {
 		res, err := m.store.Query(context.Background(), topic, t.of.id, math.MaxInt32, 0, math.MaxInt64)
 		if err != nil || res.AllFrom > t.physicalOffset {
 			readFrom = min(readFrom, t.physicalOffset)
@@ -128,7 +128,7 @@ func (m *Manager) ListGivenUp(topic, group string, from int64, most int) (protoc
 	resends := m.resends()
 	for more := true; more && len(list.Transactions) == 0; {
 		var page []protocol.PendingTransaction
-		var trails []*trail
+		var newest []*newestRecord
 		text := 0
 		more = false
 		err := m.eachMessage(protocol.TopicTransCheckMax, from, func(h *Half) bool {
@@ -137,7 +137,7 @@ func (m *Manager) ListGivenUp(topic, group string, from int64, most int) (protoc
 			selected := (topic == "" || topic == t.Topic) && (group == "" || group == t.Group)
 			if selected && resends.Find(0, t.QueueOffset) == nil {
 				page = append(page, t)
-				trails = append(trails, h.trail())
+				newest = append(newest, h.asNewest())
 				text += len(t.ID) + len(t.Topic) + len(t.Group)
 			}
 			more = len(page) >= most || text > protocol.MaxListText
@@ -146,11 +146,11 @@ func (m *Manager) ListGivenUp(topic, group string, from int64, most int) (protoc
 		if err != nil {
 			return list, err
 		}
-		if err := m.findNewest(protocol.TopicTransHalf, trails...); err != nil {
+		if err := m.findNewest(protocol.TopicTransHalf, newest...); err != nil {
 			return list, err
 		}
 		for i, t := range page {
-			if trails[i].physicalOffset == t.PhysicalOffset {
+			if newest[i].physicalOffset == t.PhysicalOffset {
 				list.Transactions = append(list.Transactions, t)
 			}
 		}

@@ -21,7 +21,7 @@ func (m *Manager) Resume(r *message.Record) (again *store.Message, err error) {
 	if err != nil {
 		return nil, protocol.Errorf(protocol.SystemError, "%v", err)
 	}
-	lastHalf, lastCopy := h.trail(), h.trail()
+	lastHalf, lastCopy := h.asNewest(), h.asNewest()
 	err = errors.Join(m.findNewest(protocol.TopicTransHalf, lastHalf),
 		m.findNewest(protocol.TopicTransCheckMax, lastCopy))
 	if err != nil {

@@ -64,7 +64,7 @@ func (c *Controllers) Ask(ctx context.Context, code int32) (s protocol.UpgradeSt
 		s, err = c.askOne(ctx, addrs[c.failures.Load()%uint32(len(addrs))], code)
 		switch {
 		case protocol.HasCode(err, protocol.RequestCodeNotSupported), err == nil && s.Newest < dataformat.Current:
-			return protocol.UpgradeStatus{Obstacles: []protocol.UpgradeObstacle{{Step: "upgrade all servers with a controller", Older: true}}}, nil
+			return protocol.UpgradeStatus{Blockers: []protocol.UpgradeBlocker{{Step: "upgrade all servers with a controller", Older: true}}}, nil
 		case err == nil, protocol.HasCode(err, protocol.ControllerInvalidRequest):
 			return s, err
 		}

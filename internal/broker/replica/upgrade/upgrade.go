@@ -49,7 +49,7 @@ type Upgrade struct {
 	d      Deps
 	wake   chan struct{}
 	leads  atomic.Bool
-	waited atomic.Int64 // the time.Duration for which there was no obstacle
+	waited atomic.Int64 // the time.Duration for which there was no blocker
 	// decided is set when the controllers are known to have finished the upgrade.
 	decided atomic.Bool
 	// answered is set when the controllers have reported the state of the upgrade at least once.
@@ -91,11 +91,11 @@ func (u *Upgrade) left() (left time.Duration, automatic bool) {
 // Status asks the controllers and the other brokers of the group for their formats. It blocks.
 func (u *Upgrade) Status(ctx context.Context) protocol.UpgradeStatus {
 	s := protocol.UpgradeStatus{Newest: dataformat.Current, Finished: dataformat.Current}
-	var obstacles dataformat.Obstacles
+	var blockers dataformat.Blockers
 	if u.d.Controllers != nil && !u.decided.Load() {
 		cluster, err := u.d.Controllers(ctx, protocol.ControllerGetUpgrade)
-		if obstacles = cluster.Obstacles; err != nil {
-			obstacles.AddUnknown(err.Error())
+		if blockers = cluster.Blockers; err != nil {
+			blockers.AddUnknown(err.Error())
 		}
 		s.Finished, s.Inherits = max(cluster.Finished, dataformat.LastAutomatic), cluster.Inherits
 		u.d.Format.Finish(cluster.Finished)
@@ -108,14 +108,14 @@ func (u *Upgrade) Status(ctx context.Context) protocol.UpgradeStatus {
 	// Features depend on the broker's own format. s.Finished is lower if the controllers have not reported theirs.
 	s.Waiting = dataformat.Waiting(u.d.Format.Finished())
 	s.Mirror = u.d.Mirrors()
-	if len(obstacles) == 0 && !s.Mirror { // the brokers of a mirror form no group yet
+	if len(blockers) == 0 && !s.Mirror { // the brokers of a mirror form no group yet
 		var err error
-		if obstacles, err = u.d.Format.Obstacles(dataformat.Current); err != nil {
-			obstacles.AddUnknown(err.Error())
+		if blockers, err = u.d.Format.Blockers(dataformat.Current); err != nil {
+			blockers.AddUnknown(err.Error())
 		}
 	}
 	left, automatic := u.left()
-	s.Obstacles, s.Automatic, s.SecondsLeft = obstacles, automatic && !s.Mirror, int64(left/time.Second)
+	s.Blockers, s.Automatic, s.SecondsLeft = blockers, automatic && !s.Mirror, int64(left/time.Second)
 	return s
 }
 
@@ -124,8 +124,8 @@ func (u *Upgrade) Finish(ctx context.Context) error {
 	if refusal := u.d.Refusal(); refusal != nil {
 		return refusal
 	}
-	if s := u.Status(ctx); len(s.Obstacles) > 0 {
-		return fmt.Errorf("the upgrade cannot be finished yet: %s", dataformat.Obstacles(s.Obstacles))
+	if s := u.Status(ctx); len(s.Blockers) > 0 {
+		return fmt.Errorf("the upgrade cannot be finished yet: %s", dataformat.Blockers(s.Blockers))
 	}
 	if err := u.decide(ctx); err != nil {
 		return err
@@ -196,8 +196,8 @@ func (u *Upgrade) pending() bool {
 // advance takes the next step. elapsed is the time since the last call.
 func (u *Upgrade) advance(ctx context.Context, elapsed time.Duration) error {
 	s := u.Status(ctx)
-	if obstacles := dataformat.Obstacles(s.Obstacles); len(obstacles) > 0 {
-		if obstacles.HasOlder() {
+	if blockers := dataformat.Blockers(s.Blockers); len(blockers) > 0 {
+		if blockers.HasOlder() {
 			u.waited.Store(0)
 		}
 		return nil

@@ -134,7 +134,7 @@ func TestDelayBeginsAgainAfterGoingBack(t *testing.T) {
 	}
 }
 
-func TestFinishNamesObstacles(t *testing.T) {
+func TestFinishNamesBlockers(t *testing.T) {
 	withMaster(t, func(m *master) {
 		m.cfg.Delay = 0
 		m.start()
@@ -213,7 +213,7 @@ func TestUnfinishedNeedsAnAnswerOfTheControllers(t *testing.T) {
 func TestFeaturesInUseDoNotWaitForOlderControllers(t *testing.T) {
 	withMaster(t, func(m *master) {
 		m.deps.Controllers = func(context.Context, int32) (protocol.UpgradeStatus, error) {
-			return protocol.UpgradeStatus{Obstacles: []protocol.UpgradeObstacle{{Step: "upgrade", Older: true}}}, nil
+			return protocol.UpgradeStatus{Blockers: []protocol.UpgradeBlocker{{Step: "upgrade", Older: true}}}, nil
 		}
 		m.start()
 		m.noError(m.d.Format.Raise(dataformat.V5))

@@ -13,11 +13,11 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Obstacles are the servers that may not understand a format.
-type Obstacles []protocol.UpgradeObstacle
+// Blockers are the servers that may not understand a format.
+type Blockers []protocol.UpgradeBlocker
 
 // String returns what an operator has to do, without repetitions.
-func (o Obstacles) String() string {
+func (o Blockers) String() string {
 	steps := make([]string, len(o))
 	for i := range o {
 		steps[i] = o[i].Step
@@ -27,20 +27,20 @@ func (o Obstacles) String() string {
 }
 
 // HasOlder reports whether a server is known to have an older version.
-func (o Obstacles) HasOlder() bool {
-	return slices.ContainsFunc(o, func(o protocol.UpgradeObstacle) bool { return o.Older })
+func (o Blockers) HasOlder() bool {
+	return slices.ContainsFunc(o, func(o protocol.UpgradeBlocker) bool { return o.Older })
 }
 
 // AddOlder adds a server that has an older version.
-func (o *Obstacles) AddOlder(step string) {
-	*o = append(*o, protocol.UpgradeObstacle{Step: step, Older: true})
+func (o *Blockers) AddOlder(step string) {
+	*o = append(*o, protocol.UpgradeBlocker{Step: step, Older: true})
 }
 
 // AddUnknown adds a server whose version is unknown.
-func (o *Obstacles) AddUnknown(step string) { *o = append(*o, protocol.UpgradeObstacle{Step: step}) }
+func (o *Blockers) AddUnknown(step string) { *o = append(*o, protocol.UpgradeBlocker{Step: step}) }
 
 // AddMember adds a broker, unless it is known to understand a format.
-func (o *Obstacles) AddMember(m Member, version int) {
+func (o *Blockers) AddMember(m Member, version int) {
 	switch {
 	case m.Format == 0:
 		o.AddUnknown(fmt.Sprintf("start %s or remove it from the group (its format is unknown)", m.Addr))
@@ -49,18 +49,18 @@ func (o *Obstacles) AddMember(m Member, version int) {
 	}
 }
 
-// Obstacles returns the members, peers and mirrors that keep the directory from reaching a format. It asks the members, and so may block.
-func (g *Gate) Obstacles(version int) (Obstacles, error) {
+// Blockers returns the members, peers and mirrors that keep the directory from reaching a format. It asks the members, and so may block.
+func (g *Gate) Blockers(version int) (Blockers, error) {
 	members, err := g.o.Members()
 	if err != nil {
 		return nil, err
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.obstaclesLocked(members, version), nil
+	return g.blockersLocked(members, version), nil
 }
 
-func (g *Gate) obstaclesLocked(members []Member, version int) (found Obstacles) {
+func (g *Gate) blockersLocked(members []Member, version int) (found Blockers) {
 	for _, m := range members {
 		if m.Addr != g.retired {
 			found.AddMember(m, version)
