@@ -23,9 +23,18 @@ import (
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/console/account"
+	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/httpconsumer"
+	"github.com/goddard-mq/goddard/internal/console/naming"
+	"github.com/goddard-mq/goddard/internal/console/ops"
+	"github.com/goddard-mq/goddard/internal/console/ops/messageops"
+	"github.com/goddard-mq/goddard/internal/console/resend"
+	"github.com/goddard-mq/goddard/internal/console/server"
 	"github.com/goddard-mq/goddard/internal/console/shared"
 	"github.com/goddard-mq/goddard/internal/console/sso"
+	"github.com/goddard-mq/goddard/internal/console/watch"
+	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 )
 
@@ -63,42 +72,19 @@ type Config struct {
 	Patience time.Duration
 
 	// Only tests set these fields.
-	passwordRounds int           // of PBKDF2; 0: defaultRounds
-	roundWait      time.Duration // see watcher.roundWait; 0: defaultRoundWait
-	maxRead        int64         // messages that one search reads; 0: defaultMaxRead
+	PasswordRounds int           // see account.Config.Rounds
+	RoundWait      time.Duration // see watch.Watcher.RoundWait; 0 means the default
+	MaxRead        int64         // messages that one search reads; 0 means the default
 }
 
-const (
-	defaultRoundWait = 3 * time.Second
-	defaultInterval  = 10 * time.Second
-	defaultPatience  = 750 * time.Millisecond
-)
+const defaultPatience = 750 * time.Millisecond
 
 // Console serves the web console. It is an http.Handler for all paths that the process does not use otherwise.
 type Console struct {
-	cfg         Config
-	log         *slog.Logger
-	admin       *admin.Conn
-	users       *users
-	shared      *shared.Store
-	sessions    *shared.Sessions
-	verified    *verifiedHeaders
-	signOn      *signOn // nil if single sign-on is off
-	guard       *guard
-	audit       *audit.Log
-	history     *history
-	known       *knownBrokers
-	watcher     *watcher
-	jobs        *jobs
-	producer    *client.Producer
-	plainTopics plainTopics
-	receivers   *httpconsumer.Service
-	tails       *tails
-	searches    chan struct{} // searches in progress, see maxSearches
-	exports     chan struct{} // exports in progress, see maxExports
-	turns       *budget.Turns // of the requests and jobs that read messages
-	handler     http.Handler
-	password    string // of the first start
+	*api.Services
+	server   *server.Server
+	ownAudit bool   // true if the console has opened the audit log, and must close it
+	password string // of the first start
 }
 
 // New opens the files of a console. It connects to no server yet.
@@ -110,56 +96,91 @@ func New(cfg Config) (_ *Console, err error) {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	if cfg.Interval <= 0 {
-		cfg.Interval = defaultInterval
+		cfg.Interval = watch.DefaultInterval
 	}
 	if cfg.Metadata == nil {
 		cfg.Metadata = metadata.InMemory()
 	}
-	cfg.maxRead = cmp.Or(cfg.maxRead, defaultMaxRead)
 	if err := os.MkdirAll(cfg.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("create the directory of the console: %w", err)
 	}
-	c := &Console{cfg: cfg, log: cfg.Logger, verified: newVerifiedHeaders(), guard: newGuard(),
-		tails: &tails{byUser: map[string]int{}}, searches: make(chan struct{}, maxSearches), turns: budget.NewTurns(cfg.Memory)}
-	c.exports = make(chan struct{}, maxExports)
-	c.shared = shared.NewStore(cfg.Metadata, func() bool { return c.watcher.hasFinished(sharingFormat) })
-	c.sessions = shared.NewSessions(c.shared)
-	c.jobs = newJobs(c.shared, min(outcomeTime, cfg.Interval))
+	c := &Console{Services: &api.Services{
+		Now:         cfg.Now,
+		NameServers: cfg.NameServers,
+		Settings:    cfg.Settings,
+		Notices:     cfg.Notices,
+		Interval:    cfg.Interval,
+		MaxRead:     cmp.Or(cfg.MaxRead, messageops.DefaultMaxRead),
+		Log:         cfg.Logger,
+		Connect:     cfg.cluster(),
+		Quotas:      cfg.Quotas,
+		Budget:      cfg.Memory,
+		Turns:       budget.NewTurns(cfg.Memory),
+		Guard:       account.NewGuard(),
+		Tails:       api.NewTails(),
+		Searches:    make(chan struct{}, messageops.MaxSearches),
+		Exports:     make(chan struct{}, messageops.MaxExports),
+	}}
+	c.Shared = shared.NewStore(cfg.Metadata, func() bool { return c.Watcher.HasFinished(watch.SharingFormat) })
+	c.Sessions = shared.NewSessions(c.Shared)
+	c.Jobs = resend.NewJobs(c.Shared, min(resend.OutcomeTime, cfg.Interval))
 	defer func() {
 		if err != nil {
 			_ = c.Close()
 		}
 	}()
-	// This step comes before openUsers. If the start failed after openUsers, nobody would see the first password.
-	if c.signOn, err = newSignOn(c); err != nil {
+	// This step comes before account.Open. If the start failed after that call, nobody would see the first password.
+	if c.SSO, err = c.newSSO(&cfg); err != nil {
 		return nil, err
 	}
-	if c.users, c.password, err = openUsers(&cfg); err != nil {
+	if c.Users, c.password, err = account.Open(&account.Config{
+		Dir:    cfg.Dir,
+		Users:  cfg.Users,
+		Fixed:  cfg.UsersFixed,
+		Logger: cfg.Logger,
+		Rounds: cfg.PasswordRounds,
+	}); err != nil {
 		return nil, err
 	}
-	if c.audit = cfg.Audit; c.audit == nil {
-		c.audit = audit.New(cfg.Dir, cfg.Logger)
+	if c.Audit = cfg.Audit; c.Audit == nil {
+		c.Audit = audit.New(cfg.Dir, cfg.Logger)
+		c.ownAudit = true
 	}
-	if c.history, err = openHistory(cfg.Dir, cfg.Logger); err != nil {
+	if c.History, err = watch.OpenHistory(cfg.Dir, cfg.Logger); err != nil {
 		return nil, err
 	}
-	if c.admin, err = admin.New(admin.Config{
+	if c.Admin, err = admin.New(admin.Config{
 		NameServers: cfg.NameServers, Patience: cmp.Or(cfg.Patience, defaultPatience), Logger: cfg.Logger, Dial: cfg.Dial, Credentials: cfg.Credentials,
 	}); err != nil {
 		return nil, err
 	}
-	servers := cfg.cluster()
-	routeRefresh := client.RouteRefresh(3 * min(cfg.Interval, defaultInterval))
+	routeRefresh := client.RouteRefresh(3 * min(cfg.Interval, watch.DefaultInterval))
 	// A topic is created on its page, not by sending to it.
-	if c.producer, err = client.NewProducer(servers, routeRefresh, client.ProducerGroup(producerGroup), client.TopicTemplate("")); err != nil {
+	if c.Producer, err = client.NewProducer(c.Connect, routeRefresh, client.ProducerGroup(naming.ProducerGroup), client.TopicTemplate("")); err != nil {
 		return nil, err
 	}
-	c.receivers = httpconsumer.New(c.admin, servers)
-	c.known = openKnownBrokers(cfg.Dir, cfg.Logger)
-	c.watcher = newWatcher(c.admin, c.history, c.known, cfg.Interval, cfg.Logger)
-	c.watcher.jobs, c.watcher.roundWait = c.jobs, cmp.Or(cfg.roundWait, defaultRoundWait)
-	c.handler = c.routes()
+	c.Receivers = httpconsumer.New(c.Admin, c.Connect)
+	c.Known = watch.OpenKnownBrokers(cfg.Dir, cfg.Logger)
+	c.Watcher = watch.NewWatcher(c.Admin, c.History, c.Known, cfg.Interval, cfg.Logger)
+	c.Watcher.Jobs, c.Watcher.RoundWait = c.Jobs, cmp.Or(cfg.RoundWait, watch.DefaultRoundWait)
+	c.server = server.New(c.Services, ops.Operations())
 	return c, nil
+}
+
+// newSSO returns the service of single sign-on, or nil if single sign-on is off.
+func (c *Console) newSSO(cfg *Config) (*sso.Service, error) {
+	if cfg.SSO == nil {
+		return nil, nil
+	}
+	return sso.New(*cfg.SSO, sso.Deps{
+		Metadata: cfg.Metadata,
+		MayStore: func(ctx context.Context) error {
+			snaps, _ := c.Watcher.Snapshots(ctx)
+			return watch.CheckLogoutFormat(snaps)
+		},
+		Now:    cfg.Now,
+		Logger: cfg.Logger,
+	})
 }
 
 // cluster returns the options with which producers, consumers and readers connect.
@@ -167,49 +188,54 @@ func (c *Config) cluster() client.Option {
 	return client.Options(client.NameServers(c.NameServers...), client.Logger(c.Logger), client.Dialer(c.Dial), client.SignWith(client.Credentials(c.Credentials)))
 }
 
-const producerGroup = "GODDARD_CONSOLE"
+// ServeHTTP serves a request.
+func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) { c.server.ServeHTTP(w, r) }
+
+// Scrub verifies the file of the users, and replaces a damaged copy. The file of the known brokers needs no scrubbing,
+// because it is written every minute.
+func (c *Console) Scrub() statefile.Finding { return c.Users.Scrub() }
 
 // FirstPassword returns the generated password of the user admin if New has created the first user, otherwise "".
 func (c *Console) FirstPassword() string { return c.password }
 
 // SetNameServers replaces the name servers of Config, after servers have joined the cluster, left it or moved.
-func (c *Console) SetNameServers(addrs []string) { c.admin.SetNameServers(addrs) }
+func (c *Console) SetNameServers(addrs []string) { c.Admin.SetNameServers(addrs) }
 
 // Run asks the cluster for rates and lag until ctx ends. It returns when everything that the console started has ended.
 func (c *Console) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	defer running.Wait()
-	running.Go(func() { c.users.run(ctx, c.log) })
-	running.Go(func() { c.sessions.Run(ctx) })
-	running.Go(func() { c.jobs.share(ctx) })
-	if c.signOn != nil {
-		running.Go(func() { c.signOn.Run(ctx) })
+	running.Go(func() { c.Users.Run(ctx, c.Log) })
+	running.Go(func() { c.Sessions.Run(ctx) })
+	running.Go(func() { c.Jobs.Share(ctx) })
+	if c.SSO != nil {
+		running.Go(func() { c.SSO.Run(ctx) })
 	}
-	c.watcher.run(ctx)
+	c.Watcher.Run(ctx)
 	return nil
 }
 
 // Close ends running jobs, closes the connections and the files.
 func (c *Console) Close() error {
 	var errs []error
-	c.jobs.close()
-	if c.receivers != nil {
-		c.receivers.Close()
+	c.Jobs.Close()
+	if c.Receivers != nil {
+		c.Receivers.Close()
 	}
-	if c.producer != nil {
-		errs = append(errs, c.producer.Close())
+	if c.Producer != nil {
+		errs = append(errs, c.Producer.Close())
 	}
-	if c.admin != nil {
-		errs = append(errs, c.admin.Close())
+	if c.Admin != nil {
+		errs = append(errs, c.Admin.Close())
 	}
-	if c.users != nil {
-		errs = append(errs, c.users.close())
+	if c.Users != nil {
+		errs = append(errs, c.Users.Close())
 	}
-	if c.history != nil {
-		errs = append(errs, c.history.close())
+	if c.History != nil {
+		errs = append(errs, c.History.Close())
 	}
-	if c.audit != nil && c.cfg.Audit == nil {
-		errs = append(errs, c.audit.Close())
+	if c.ownAudit {
+		errs = append(errs, c.Audit.Close())
 	}
 	return errors.Join(errs...)
 }

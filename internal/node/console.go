@@ -13,6 +13,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/console"
+	"github.com/goddard-mq/goddard/internal/console/account"
 	"github.com/goddard-mq/goddard/internal/console/sso"
 )
 
@@ -30,11 +31,11 @@ type SSOConfig = sso.Config
 func DefaultSSOConfig() SSOConfig { return sso.DefaultConfig() }
 
 // ResetConsolePassword sets a generated password for a user of the console with a directory and returns it.
-func ResetConsolePassword(dir, user string) (string, error) { return console.ResetPassword(dir, user) }
+func ResetConsolePassword(dir, user string) (string, error) { return account.ResetPassword(dir, user) }
 
 // AwaitConsolePassword waits until a running console has accepted or refused the password of ResetConsolePassword, or until ctx ends.
 func AwaitConsolePassword(ctx context.Context, dir, user string) (accepted bool, err error) {
-	return console.AwaitReset(ctx, dir, user)
+	return account.AwaitReset(ctx, dir, user)
 }
 
 // startConsole starts the console. It is served by the HTTP server, which runs already.

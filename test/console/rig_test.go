@@ -230,7 +230,7 @@ func (s *server) fill(t testing.TB) {
 // writeHistory adds statistics of two weeks to a data directory, so that the charts of screenshots are not empty.
 func writeHistory(t testing.TB, data string) {
 	t.Helper()
-	cmd := exec.Command("go", "test", "-count=1", "-run", "^TestWriteExampleHistory$", "./internal/console")
+	cmd := exec.Command("go", "test", "-count=1", "-run", "^TestWriteExampleHistory$", "./internal/console/watch")
 	cmd.Dir = filepath.Join("..", "..")
 	cmd.Env = append(os.Environ(), "CONSOLE_HISTORY="+filepath.Join(data, "console"))
 	if out, err := cmd.CombinedOutput(); err != nil {

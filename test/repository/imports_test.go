@@ -61,6 +61,20 @@ var brokerFamilies = []string{
 	"broker/background",
 }
 
+// consoleFamilies lists the packages in the folder console in the same way.
+var consoleFamilies = []string{
+	"console",
+	"console/server",
+	"console/view",
+	"console/ops/...",
+	"console/api",
+	"console/watch",
+	"console/resend,console/account",
+	"console/apierror",
+	"console/display,console/naming",
+	"console/web,console/httpconsumer,console/shared,console/sso",
+}
+
 // rules lists forbidden imports. They apply in addition to the import order that the variable "layers" defines.
 var rules = []rule{
 	{from: "...", to: roles, except: "node/...," + roles + ",testcluster/...,client/clienttest", direct: true, why: "only node builds roles; all other packages send them requests"},
@@ -133,20 +147,31 @@ func TestNoImportPointsUpward(t *testing.T) {
 
 func TestBrokerFamiliesImportOnlyLowerOnes(t *testing.T) {
 	t.Parallel()
+	checkFamilies(t, "broker", brokerFamilies)
+}
+
+func TestConsoleFamiliesImportOnlyLowerOnes(t *testing.T) {
+	t.Parallel()
+	checkFamilies(t, "console", consoleFamilies)
+}
+
+// checkFamilies reports the packages of a folder that are in no family, or that import a higher family.
+func checkFamilies(t *testing.T, folder string, families []string) {
+	t.Helper()
 	family := func(name string) int {
-		return slices.IndexFunc(brokerFamilies, func(f string) bool { return matches(f, name) })
+		return slices.IndexFunc(families, func(f string) bool { return matches(f, name) })
 	}
 	for _, p := range listPackages(t) {
 		from := shortPath(p.ImportPath)
-		if !matches("broker/...", from) || len(p.Imports) == 0 {
+		if !matches(folder+"/...", from) || len(p.Imports) == 0 {
 			continue
 		}
 		if family(from) < 0 {
-			t.Errorf("%s is in no family of the broker", from)
+			t.Errorf("%s is in no family of the %s", from, folder)
 		}
 		for _, imported := range p.Imports {
 			to := shortPath(imported)
-			if matches("broker/...", to) && family(to) < family(from) {
+			if matches(folder+"/...", to) && family(to) < family(from) {
 				t.Errorf("%s may not import %s, whose family is above its own", from, to)
 			}
 		}

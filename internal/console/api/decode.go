@@ -1,0 +1,260 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package api
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/goddard-mq/goddard/internal/access/audit"
+	"github.com/goddard-mq/goddard/internal/console/apierror"
+	"github.com/goddard-mq/goddard/internal/text/textfile"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
+)
+
+// Decode returns the parameters of a request. Times without a zone are in the zone of now.
+func (o *Operation) Decode(w http.ResponseWriter, r *http.Request, now time.Time) (any, error) {
+	in := reflect.New(o.In)
+	values, err := o.read(w, r, in.Interface())
+	if err != nil {
+		return nil, err
+	}
+	if o.strict {
+		known := QueryNames(o.In)
+		for name := range values {
+			if !slices.Contains(known, name) {
+				return nil, apierror.Invalid("unknown parameter %q: want one of %s",
+					audit.Shortened(name, 100), strings.Join(known, ", "))
+			}
+		}
+	}
+	times := map[string]time.Time{}
+	for _, f := range ParametersOf(o.In) {
+		name, field := NameOf(f), in.Elem().FieldByIndex(f.Index)
+		texts := values[name]
+		if strings.Contains(o.Path, "{"+name+"}") {
+			texts = []string{r.PathValue(name)}
+		}
+		if len(texts) > 0 && !(len(texts) == 1 && texts[0] == "") {
+			clock := textvalue.Clock{Now: now, Ahead: f.Tag.Get("time") == "ahead"}
+			parseTime := clock.Time
+			if name == "until" {
+				parseTime = clock.End
+			}
+			if strings.HasSuffix(name, "Seconds") {
+				if texts[0], err = textvalue.WithoutUnit(texts[0], time.Second); err != nil {
+					return nil, apierror.Invalid("%s: %v", name, err)
+				}
+			}
+			if err := set(field, texts, parseTime); err != nil {
+				return nil, apierror.Invalid("%s: %v", name, err)
+			}
+		}
+		if f.Tag.Get("need") != "" && field.IsZero() {
+			return nil, apierror.Invalid("%s is missing", name)
+		}
+		if f.Tag.Get("selects") != "" && field.Len() == 0 && (!field.IsNil() || len(texts) > 0) {
+			return nil, apierror.Invalid("%s is empty: name at least one, or omit it to select all", name)
+		}
+		if allowed := f.Tag.Get("enum"); allowed != "" && !field.IsZero() && !slices.Contains(strings.Split(allowed, "|"), field.String()) {
+			return nil, apierror.Invalid("%s=%s: want one of %s", name, field.String(), strings.ReplaceAll(allowed, "|", ", "))
+		}
+		if t, ok := field.Interface().(time.Time); ok {
+			times[name] = t
+		}
+	}
+	if err := textvalue.CheckRange(times["since"], times["until"]); err != nil {
+		return nil, apierror.Invalid("%s: %v", "since, until", err)
+	}
+	return in.Interface(), nil
+}
+
+// QueryNames returns the names of the parameters in a struct, and of those that every operation accepts.
+func QueryNames(t reflect.Type) []string {
+	var names []string
+	for _, f := range ParametersOf(t) {
+		names = append(names, NameOf(f))
+	}
+	return append(names, "cluster", "namespace")
+}
+
+// ParametersOf returns the fields of a struct that are parameters.
+func ParametersOf(t reflect.Type) []reflect.StructField {
+	return slices.DeleteFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool { return f.Anonymous || NameOf(f) == "" })
+}
+
+// read returns the parameters of a request that are texts: its query, its form, or the times in its JSON. The rest of JSON is stored in in.
+func (o *Operation) read(w http.ResponseWriter, r *http.Request, in any) (url.Values, error) {
+	query, err := url.ParseQuery(r.URL.RawQuery)
+	if err != nil {
+		return nil, apierror.Invalid("%s: %v", "URL", fmt.Errorf("%w: write %% as %%25, and ; as %%3B", err))
+	}
+	if o.Method == http.MethodGet || o.Method == http.MethodDelete {
+		return query, nil
+	}
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, o.MaxBody))
+	if _, large := errors.AsType[*http.MaxBytesError](err); large {
+		err = fmt.Errorf("%w: at most %d bytes are allowed", err, o.MaxBody)
+	} else if err == nil {
+		body, err = textfile.Decode(body)
+	}
+	switch {
+	case err != nil:
+		return nil, apierror.Invalid("the body of the request cannot be read: %v", err)
+	case strings.HasPrefix(r.Header.Get("Content-Type"), "application/x-www-form-urlencoded"):
+		form, err := url.ParseQuery(string(body))
+		if err != nil {
+			return nil, apierror.Invalid("the body is not a form: %v", err)
+		}
+		return form, nil
+	case len(body) == 0:
+		return query, nil
+	}
+	times, err := o.readJSON(body, in)
+	if err != nil {
+		return nil, apierror.Invalid("the body is not the expected JSON: %v", err)
+	}
+	return times, nil
+}
+
+// wholeNumber matches 60.0, which is an integer in JSON Schema but not in package json.
+var wholeNumber = regexp.MustCompile(`^(-?\d+)\.0+$`)
+
+// readJSON stores a JSON object in in, except its times. It returns those as texts, so that they can have the same forms as in a query.
+func (o *Operation) readJSON(body []byte, in any) (url.Values, error) {
+	if !utf8.Valid(body) { // package json would replace the characters
+		return nil, errors.New("it is not UTF-8: convert it, or send the bytes of a message in bodyBase64")
+	}
+	var members map[string]json.RawMessage
+	if err := json.Unmarshal(body, &members); err != nil {
+		return nil, inJSONTerms(err)
+	}
+	times, changed := url.Values{}, false
+	for _, f := range ParametersOf(o.In) {
+		for name, value := range members {
+			switch {
+			case !strings.EqualFold(name, NameOf(f)):
+			case f.Type == reflect.TypeFor[time.Time]():
+				var text string
+				if json.Unmarshal(value, &text) != nil {
+					text = string(value) // a number
+				}
+				times.Set(NameOf(f), text)
+				members[name], changed = json.RawMessage("null"), true
+			case wholeNumber.Match(value):
+				members[name], changed = wholeNumber.ReplaceAll(value, []byte("$1")), true
+			}
+		}
+	}
+	if changed {
+		body, _ = json.Marshal(members) // cannot fail: the members were just parsed
+	}
+	decoder := json.NewDecoder(bytes.NewReader(body))
+	decoder.DisallowUnknownFields()
+	return times, inJSONTerms(decoder.Decode(in))
+}
+
+// inJSONTerms replaces the names of Go types in an error about a value of the wrong type.
+func inJSONTerms(err error) error {
+	wrong, ok := errors.AsType[*json.UnmarshalTypeError](err)
+	if !ok {
+		return err
+	}
+	want := "an object"
+	switch zero := reflect.Zero(wrong.Type); {
+	case zero.CanInt() || zero.CanUint():
+		want = fmt.Sprintf("a whole number of at most %d bits", wrong.Type.Bits())
+	case zero.CanFloat():
+		want = "a number"
+	case zero.Kind() == reflect.Bool:
+		want = "true or false"
+	case zero.Kind() == reflect.String || wrong.Type == reflect.TypeFor[[]byte]():
+		want = "a string"
+	case zero.Kind() == reflect.Slice:
+		want = "an array"
+	}
+	field := wrong.Field[strings.LastIndexByte(wrong.Field, '.')+1:] // without the names of embedded structs
+	return fmt.Errorf("%s: want %s, got %s", cmp.Or(field, "the body"), want, audit.Shortened(wrong.Value, 100))
+}
+
+// NameOf returns the name of a field in requests and JSON, "" if it is not part of them.
+func NameOf(f reflect.StructField) string {
+	name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+	if name == "-" {
+		return ""
+	}
+	return name
+}
+
+// set sets a field from texts of a form or query.
+func set(field reflect.Value, texts []string, parseTime func(string) (time.Time, error)) error {
+	text := texts[0]
+	var value any
+	var err error
+	switch p := field.Addr().Interface().(type) {
+	case *[]string:
+		value = texts
+	case *map[string]string:
+		return setMap(p, text)
+	case *RawText:
+		value = text
+	case *time.Time:
+		value, err = parseTime(text)
+	default:
+		switch field.Kind() {
+		case reflect.Pointer:
+			field.Set(reflect.New(field.Type().Elem()))
+			return set(field.Elem(), texts, parseTime)
+		case reflect.String:
+			value = strings.TrimSpace(text)
+		case reflect.Bool:
+			value, err = textvalue.Bool(text)
+		case reflect.Int, reflect.Int32, reflect.Int64:
+			value, err = textvalue.Int(text, field.Type().Bits())
+		case reflect.Float64:
+			value, err = textvalue.Float(text)
+		default:
+			return errors.New("must be sent as JSON")
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("%q: %w", audit.Shortened(text, 100), err)
+	}
+	field.Set(reflect.ValueOf(value).Convert(field.Type()))
+	return nil
+}
+
+// RawText is a text whose spaces are kept, such as a message body.
+type RawText string
+
+// setMap reads lines of the form name=value.
+func setMap(p *map[string]string, text string) error {
+	*p = map[string]string{}
+	number := 0
+	for line := range strings.Lines(text) {
+		number++
+		line = strings.TrimRight(line, "\r\n")
+		if strings.TrimSpace(line) == "" {
+			continue
+		}
+		name, value, found := strings.Cut(line, "=")
+		if !found || strings.TrimSpace(name) == "" {
+			return fmt.Errorf("line %d: want name=value", number) // the line may be secret
+		}
+		(*p)[strings.TrimSpace(name)] = value
+	}
+	return nil
+}

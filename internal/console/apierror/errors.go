@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package apierror
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/console/display"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// requestError is an error that the client can correct. Its format is translated for people.
+type requestError struct {
+	status int
+	format string
+	args   []any
+}
+
+func (e *requestError) Error() string { return (&display.Printer{}).T(e.format, e.args...) }
+
+func Refused(status int, format string, args ...any) error {
+	return &requestError{status, format, args}
+}
+
+func Invalid(format string, args ...any) error {
+	return Refused(http.StatusBadRequest, format, args...)
+}
+
+func Missing(format string, args ...any) error {
+	return Refused(http.StatusNotFound, format, args...)
+}
+
+// Absences are the errors about things that do not exist.
+var Absences = []error{
+	admin.ErrNoTopic, groupadmin.ErrNoGroup, messageadmin.ErrNoMessage, messageadmin.ErrNoTimer, messageadmin.ErrNoTransaction, groupadmin.ErrNoMember,
+	clusteradmin.ErrNoSetting, messageadmin.ErrUnknownOffsetID,
+}
+
+// Text returns the text of an error. Errors of other packages are in English; the most common ones get a translation before it.
+func Text(p *display.Printer, err error) string {
+	if e, ok := errors.AsType[*requestError](err); ok {
+		return p.T(e.format, e.args...)
+	}
+	for _, absent := range Absences {
+		if text := p.T(absent.Error()); errors.Is(err, absent) && text != absent.Error() {
+			return text + " (" + err.Error() + ")"
+		}
+	}
+	return err.Error()
+}
+
+// StatusOf returns the HTTP status for an error.
+func StatusOf(err error) int {
+	if e, ok := errors.AsType[*requestError](err); ok {
+		return e.status
+	}
+	for _, absent := range Absences {
+		if errors.Is(err, absent) {
+			return http.StatusNotFound
+		}
+	}
+	switch {
+	case errors.Is(err, protocol.ErrResendRunning):
+		return http.StatusConflict
+	case errors.Is(err, admin.ErrUnknownName):
+		return http.StatusNotFound
+	case errors.Is(err, admin.ErrInvalid):
+		return http.StatusBadRequest
+	}
+	for _, code := range []int32{protocol.CodeOf(err), int32(client.CodeOf(err))} {
+		switch code {
+		case protocol.InvalidParameter, protocol.MessageIllegal, protocol.NoPermission:
+			return http.StatusBadRequest
+		case protocol.TopicNotExist, protocol.SubscriptionGroupNotExist:
+			return http.StatusNotFound
+		}
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		return http.StatusGatewayTimeout
+	}
+	return http.StatusBadGateway
+}
+
+// Failure is the body of a response to a failed request.
+type Failure struct {
+	Error string `json:"error" doc:"what went wrong, and what to do about it"`
+}

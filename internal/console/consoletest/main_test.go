@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package consoletest
+
+import (
+	"testing"
+
+	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
+)
+
+func TestMain(m *testing.M) {
+	testrun.Parallelize()
+	m.Run()
+}

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package consoletest
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/goddard-mq/goddard/internal/console/api"
+)
+
+func TestRetentionOfATopic(t *testing.T) {
+	t.Parallel()
+	r := startWith(t, options{brokers: 2})
+	shows := func(parts ...string) {
+		t.Helper()
+		html := r.page("/topics/pay")
+		for _, part := range parts {
+			if n := strings.Count(html, part); n != 1 {
+				t.Errorf("the page has %q %d times, want once", part, n)
+			}
+		}
+	}
+	r.must("POST", "/topics", map[string]any{"name": "pay", "retention": "1w"}, nil)
+	shows(">7d<", `value="7d"`, "set for this topic")
+	for _, invalid := range []string{"90m", "7"} {
+		status, text := r.call("PUT", "/topics/pay", map[string]any{"retention": invalid}, nil)
+		if status != http.StatusBadRequest {
+			t.Errorf("retention %s: %d %s", invalid, status, text)
+		}
+	}
+	var plan api.Warned
+	r.must("GET", "/topics/pay/plan?retention=default", nil, &plan)
+	if len(plan.Warnings) != 1 || plan.Warnings[0].Kind != "retention" {
+		t.Errorf("the plan for a shorter time: %+v", plan)
+	}
+	req, _ := http.NewRequest("PUT", r.server.URL+api.Prefix+"/topics/pay?retention=default&dedupSeconds=10m", nil)
+	req.SetBasicAuth("admin", r.console.FirstPassword())
+	if text := r.text(req); !strings.Contains(text, "the retention time at broker-b") {
+		t.Errorf("the change: %s", text)
+	}
+	shows(">3d<", `value="default"`, "default of the broker", `value="600"`)
+}

@@ -1,0 +1,5 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+// Package display formats values for people. It translates texts, prints numbers and times, and draws charts and icons.
+package display

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package accessops
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/console/account"
+	"github.com/goddard-mq/goddard/internal/console/api"
+	"github.com/goddard-mq/goddard/internal/console/apierror"
+)
+
+type userList struct {
+	Users []userRow `json:"users" doc:"users of the console, sorted by name"`
+}
+
+type userRow struct {
+	Name    string       `json:"name" doc:"name of the user"`
+	Role    account.Role `json:"role" enum:"viewer|operator|admin" doc:"role of the user"`
+	Changed time.Time    `json:"passwordChanged" doc:"time at which the password was last set"`
+
+	Namespace string `json:"namespace,omitempty" doc:"namespace to which the user is confined, and in which alone the role applies; absent if the user is not confined"`
+}
+
+func ListUsers(_ context.Context, c *api.Call, _ *api.None) (*userList, error) {
+	list := &userList{Users: []userRow{}}
+	for _, u := range c.Users.All() {
+		list.Users = append(list.Users, userRow{u.Name, u.Role, u.Changed, u.Namespace})
+	}
+	return list, nil
+}
+
+type userInput struct {
+	Name     string       `json:"name" need:"true" doc:"name of the new user: 1 to 64 letters, digits or the characters . _ @ -"`
+	Password string       `json:"password" need:"true" secret:"true" doc:"password for the console, at least 10 characters"`
+	Role     account.Role `json:"role" enum:"viewer|operator|admin" need:"true" doc:"role of the new user"`
+}
+
+func CreateUser(ctx context.Context, c *api.Call, in *userInput) (*api.Done, error) {
+	if c.Users.Exists(in.Name) {
+		return nil, apierror.Invalid("user %s exists already", in.Name)
+	}
+	err := c.Users.Create(ctx, in.Name, in.Role, in.Password)
+	return &api.Done{Message: c.Say("User %s was created.", in.Name), Location: "/users"}, err
+}
+
+type userChange struct {
+	Name     string       `json:"name" doc:"name of the user"`
+	Password string       `json:"password" secret:"true" doc:"new password, at least 10 characters; default: unchanged"`
+	Role     account.Role `json:"role" enum:"viewer|operator|admin" doc:"new role of the user; default: unchanged"`
+}
+
+func ChangeUser(ctx context.Context, c *api.Call, in *userChange) (*api.Done, error) {
+	if !c.Users.Exists(in.Name) {
+		return nil, apierror.Missing("there is no user %s", in.Name)
+	}
+	err := c.Users.Set(ctx, in.Name, in.Role, in.Password)
+	return &api.Done{Message: c.Say("User %s was changed.", in.Name), Location: "/users"}, err
+}
+
+type userQuery struct {
+	Name string `json:"name" doc:"name of the user"`
+}
+
+func DeleteUser(ctx context.Context, c *api.Call, in *userQuery) (*api.Done, error) {
+	return &api.Done{Message: c.Say("User %s was deleted.", in.Name), Location: "/users"}, c.Users.Remove(ctx, in.Name)
+}
+
+func ShowAccount(_ context.Context, c *api.Call, _ *api.None) (*userRow, error) {
+	return &userRow{c.User.Name, c.User.Role, c.User.Changed, c.User.Namespace}, nil
+}
+
+type passwordChange struct {
+	Old string `json:"old" need:"true" secret:"true" doc:"your current password"`
+	New string `json:"new" need:"true" secret:"true" doc:"your new password, at least 10 characters"`
+}
+
+// ChangePassword ends all sessions of the user.
+func ChangePassword(ctx context.Context, c *api.Call, in *passwordChange) (*api.Done, error) {
+	if c.User.SingleSignOn() {
+		return nil, apierror.Invalid("You use single sign-on. Change your password at the identity provider.")
+	}
+	if c.Guard.Wait(c.Addr, c.User.Name) > 0 {
+		return nil, apierror.Refused(http.StatusTooManyRequests, "too many wrong passwords: wait a moment")
+	}
+	_, ok := c.Users.Verify(c.User.Name, in.Old)
+	if !ok {
+		return nil, apierror.Invalid("the old password is wrong")
+	}
+	c.Guard.Succeeded(c.Addr, c.User.Name)
+	err := c.Users.SetOwn(ctx, c.User, in.New)
+	return &api.Done{Message: c.Say("The password was changed. Log in with the new one."), Location: "/login"}, err
+}

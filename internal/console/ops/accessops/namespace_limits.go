@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package accessops
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
+	"github.com/goddard-mq/goddard/internal/console/api"
+	"github.com/goddard-mq/goddard/internal/console/apierror"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+type namespaceList struct {
+	Namespaces []namespaceRow `json:"namespaces" doc:"namespaces that have topics or limits, sorted by name"`
+}
+
+type namespaceRow struct {
+	Name   string           `json:"name" doc:"name of the namespace; * holds the default limits"`
+	Used   namespaceAmounts `json:"used" doc:"what the namespace uses"`
+	Limits namespaceAmounts `json:"limits" doc:"limits that apply, including the default ones; 0 means no limit"`
+	Above  bool             `json:"aboveLimits" doc:"true if the namespace uses more than a limit allows"`
+}
+
+type namespaceAmounts struct {
+	Queues         int64 `json:"queues" doc:"number of queues of the counted topics, on all broker groups"`
+	RetentionHours int64 `json:"retentionHours" doc:"longest retention that a topic sets; 1073741824 means for ever"`
+	Topics         int64 `json:"topics" doc:"number of topics, without those for retries, dead letters and traces"`
+}
+
+// Retention returns the retention as text, or "" if there is none.
+func (a namespaceAmounts) Retention() string {
+	switch a.RetentionHours {
+	case 0:
+		return ""
+	case protocol.EndlessRetention:
+		return "∞"
+	}
+	return textvalue.FormatHours(a.RetentionHours)
+}
+
+func ListNamespaces(ctx context.Context, c *api.Call, _ *api.None) (*namespaceList, error) {
+	list := &namespaceList{Namespaces: []namespaceRow{}}
+	all, err := accessadmin.Namespaces(ctx, c.Admin, c.Target, c.Namespace)
+	if errors.Is(err, accessadmin.ErrNoNamespaceLimits) {
+		c.Warnings = append(c.Warnings, c.Say("Limits of namespaces need brokers of Goddard 1.2 or later."))
+		return list, nil
+	}
+	for _, n := range all {
+		row := namespaceRow{n.Name, namespaceAmounts(n.Used), namespaceAmounts(n.Limits), accessadmin.AboveLimits(n)}
+		list.Namespaces = append(list.Namespaces, row)
+	}
+	return list, err
+}
+
+type namespaceLimitsInput struct {
+	Name           string `json:"name" need:"true" doc:"name of the namespace; * sets the default limits"`
+	RetentionHours *int64 `json:"retentionHours" doc:"longest retention; 0 removes the limit; default: unchanged"`
+	Topics         *int64 `json:"topics" doc:"maximum number of topics; 0 removes the limit; default: unchanged"`
+	Queues         *int64 `json:"queues" doc:"maximum number of queues; 0 removes the limit; default: unchanged"`
+}
+
+func LimitNamespace(ctx context.Context, c *api.Call, in *namespaceLimitsInput) (*api.Done, error) {
+	if cmp.Or(in.RetentionHours, in.Topics, in.Queues) == nil {
+		return nil, apierror.Invalid("set at least one limit; 0 means no limit")
+	}
+	_, err := accessadmin.LimitNamespace(ctx, c.Admin, c.Target, protocol.LimitNamespaceHeader{
+		Namespace:      in.Name,
+		RetentionHours: in.RetentionHours,
+		Topics:         in.Topics,
+		Queues:         in.Queues,
+	})
+	return &api.Done{Message: c.Say("The limits of %s were set.", in.Name), Location: "/namespaces"}, err
+}

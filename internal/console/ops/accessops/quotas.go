@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package accessops
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/goddard-mq/goddard/internal/access/quota"
+	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
+	"github.com/goddard-mq/goddard/internal/console/api"
+	"github.com/goddard-mq/goddard/internal/console/apierror"
+)
+
+type quotaList struct {
+	Quotas []quota.Quota `json:"quotas" doc:"all quotas; those of users and topics apply to each server separately, and those of consumer groups to the whole cluster"`
+	Users  bool          `json:"users" doc:"true if access control is on; quotas of users apply only then"`
+}
+
+func ListQuotas(ctx context.Context, c *api.Call, _ *api.None) (*quotaList, error) {
+	listing, err := accessadmin.Quotas(ctx, c.Admin, c.Target)
+	if errors.Is(err, accessadmin.ErrNoQuotas) {
+		c.Warnings, err = append(c.Warnings, c.Say("These brokers have no quotas: they are RocketMQ, or an earlier release.")), nil
+	}
+	return &quotaList{append([]quota.Quota{}, listing.Quotas...), listing.Users}, err
+}
+
+type quotaSubject struct {
+	Kind quota.Kind `json:"kind" need:"true" enum:"user|topic|group" doc:"whether the quota is for a user, a topic or a consumer group"`
+	Name string     `json:"name" need:"true" doc:"name of the user, topic or group; * means the default quota, for each one that has no quota of its own"`
+}
+
+type quotaInput struct {
+	quotaSubject
+	Messages    *int64 `json:"messages" doc:"maximum number of messages sent per second or, for a consumer group, delivered per second; 0 means no limit; default: unchanged"`
+	Bytes       *int64 `json:"bytes" doc:"maximum number of bytes sent per second, counting bodies and properties; not for groups; 0 means no limit; default: unchanged"`
+	ReadBytes   *int64 `json:"readBytes" doc:"maximum number of bytes delivered per second; not for groups; 0 means no limit; default: unchanged"`
+	Connections *int64 `json:"connections" doc:"maximum number of connections; only for users; 0 means no limit; default: unchanged"`
+}
+
+func SetQuota(ctx context.Context, c *api.Call, in *quotaInput) (*api.Done, error) {
+	if cmp.Or(in.Messages, in.Bytes, in.ReadBytes, in.Connections) == nil {
+		return nil, apierror.Invalid("set at least one limit; 0 means no limit")
+	}
+	change := quota.Change{Subject: quota.Subject(in.quotaSubject), Messages: in.Messages, Bytes: in.Bytes, ReadBytes: in.ReadBytes, Connections: in.Connections}
+	_, err := accessadmin.ChangeQuota(ctx, c.Admin, c.Target, change)
+	if err == nil && accessadmin.LacksSubject(ctx, c.Admin, c.Target, change.Subject) {
+		return &api.Done{Message: c.Say("The quota was set, but has no effect until %s is created.", in.Name), Location: "/quotas"}, nil
+	}
+	return &api.Done{Message: c.Say("The quota of %s was set.", in.Name), Location: "/quotas"}, err
+}
+
+func DeleteQuota(ctx context.Context, c *api.Call, in *quotaSubject) (*api.Done, error) {
+	deleted, err := accessadmin.ChangeQuota(ctx, c.Admin, c.Target, quota.Change{Subject: quota.Subject(*in), Delete: true})
+	if err == nil && len(deleted.Quotas) == 0 {
+		err = apierror.Missing("%s has no quota", in.Name)
+	}
+	return &api.Done{Message: c.Say("The quota of %s was deleted.", in.Name), Location: "/quotas"}, err
+}

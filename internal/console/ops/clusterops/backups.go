@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package clusterops
+
+import (
+	"context"
+
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/console/api"
+)
+
+// backupsPage shows the scheduled backups of a cluster.
+type backupsPage struct {
+	Archives []clusteradmin.BackupArchive `json:"archives" doc:"backup archives, one for each backupURL setting of the servers, each with its newest 50 backups"`
+}
+
+func ListBackups(ctx context.Context, c *api.Call, _ *api.None) (*backupsPage, error) {
+	archives, err := clusteradmin.BackupArchives(ctx, c.Admin, c.Target)
+	if err = c.Partial(err); err != nil {
+		return nil, err
+	}
+	return &backupsPage{archives}, nil
+}
+
+// backupProblems returns a warning for each archive whose backups are late.
+func backupProblems(c *api.Call) (warnings []api.Problem) {
+	for _, b := range c.Snap.Backups {
+		if b.Late {
+			warnings = append(warnings, api.Problem{Level: api.LevelWarning, Text: c.Say("The backups to %s are late.", b.URL), Path: "/backups"})
+		}
+	}
+	return warnings
+}

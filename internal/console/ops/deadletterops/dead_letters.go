@@ -1,0 +1,322 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package deadletterops
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/access/namespace"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/messagesearch"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/console/api"
+	"github.com/goddard-mq/goddard/internal/console/apierror"
+	"github.com/goddard-mq/goddard/internal/console/naming"
+	"github.com/goddard-mq/goddard/internal/console/ops/messageops"
+	"github.com/goddard-mq/goddard/internal/console/ops/topicops"
+	"github.com/goddard-mq/goddard/internal/console/resend"
+	"github.com/goddard-mq/goddard/internal/text/errorpattern"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+type deadLetterQuery struct {
+	Text string `json:"q" doc:"return only groups whose name contains all words of this text, ignoring case"`
+	api.Paging
+}
+
+type DeadLetterList struct {
+	api.PageInfo
+	Query  deadLetterQuery   `json:"-"`
+	Groups []deadLetterGroup `json:"groups" doc:"consumer groups that have dead letters; those with the most dead letters still to resend come first"`
+	Jobs   []resend.JobState `json:"jobs" doc:"running and finished jobs that resend dead letters, the newest first"`
+}
+
+type deadLetterGroup struct {
+	Group string `json:"group" doc:"name of the consumer group"`
+	Count int64  `json:"count" doc:"number of dead letters of the group, including those that were resent"`
+	Open  int64  `json:"notResent" doc:"number of dead letters that have not been resent"`
+}
+
+func ListDeadLetters(ctx context.Context, c *api.Call, in *deadLetterQuery) (*DeadLetterList, error) {
+	c.Jobs.Follow(ctx, "")
+	list := &DeadLetterList{Query: *in, Groups: []deadLetterGroup{}, Jobs: c.Jobs.All("")}
+	list.Jobs = slices.DeleteFunc(list.Jobs, func(s resend.JobState) bool { return !namespace.Contains(c.Namespace, s.Group) })
+	for group, n := range c.Snap.DeadLetters {
+		if naming.Contains(group, in.Text) {
+			list.Groups = append(list.Groups, deadLetterGroup{group, n, c.OpenLetters(group)})
+		}
+	}
+	slices.SortFunc(list.Groups, func(a, b deadLetterGroup) int {
+		return cmp.Or(cmp.Compare(b.Open, a.Open), cmp.Compare(b.Count, a.Count), cmp.Compare(a.Group, b.Group))
+	})
+	list.Groups, list.PageInfo = api.PageOf(list.Groups, in.Page)
+	return list, nil
+}
+
+// letterFilter selects dead letters. What a page shows, exports and resends is selected by the same filter.
+type letterFilter struct {
+	Reason string `json:"reason" doc:"select only dead letters whose failure reason contains this text, or has this pattern"`
+	Text   string `json:"text" doc:"select only dead letters whose body contains this text"`
+}
+
+// Active reports whether the filter excludes anything.
+func (f letterFilter) Active() bool { return f != letterFilter{} }
+
+// selectLetters returns the selection for the filters of a request.
+func selectLetters(c *api.Call, group string, f letterFilter, state resentFilter) *messageadmin.Selection {
+	skip := func(p topicadmin.Place) bool { return !state.matchesTime(c.Jobs.ResentAt(group, p)) }
+	return &messageadmin.Selection{Reason: f.Reason, Text: f.Text, Decode: messageops.FromGBK, Skip: skip}
+}
+
+// resentFilter selects dead letters by whether they were resent.
+type resentFilter struct {
+	State string `json:"state" enum:"all|open|resent" doc:"which dead letters to select; open means those that have not been resent; default: all"`
+}
+
+func (f resentFilter) matchesTime(resent time.Time) bool {
+	return f.State == "" || f.State == "all" || (f.State == "resent") == !resent.IsZero()
+}
+
+// toResend returns the filter for resending what a list with this filter shows. A list of all resends only those that were not resent yet.
+func (f resentFilter) toResend() resentFilter {
+	if f.State == "resent" {
+		return f
+	}
+	return resentFilter{"open"}
+}
+
+type deadLettersQuery struct {
+	api.GroupName
+	letterFilter
+	resentFilter
+	api.Paging
+}
+
+// Filtered reports whether the list may lack dead letters of the group.
+func (q *deadLettersQuery) Filtered() bool { return q.Active() || q.State != "" && q.State != "all" }
+
+type DeadLetterPage struct {
+	api.PageInfo
+	Query    deadLettersQuery     `json:"-"`
+	Group    string               `json:"group" doc:"name of the consumer group"`
+	Count    int64                `json:"count" doc:"number of all dead letters of the group"`
+	Resent   int64                `json:"resent" doc:"number of the group's dead letters that have been resent"`
+	Lite     bool                 `json:"-"` // copies reach the group only through its topic
+	Examined int                  `json:"examined" doc:"number of dead letters that were compared with the filters; only about the newest 2,000 are compared"`
+	Reasons  []resend.ReasonCount `json:"reasons" doc:"the ten most frequent failure reasons among the examined dead letters in the selected state"`
+	Patterns []errorpattern.Group `json:"patterns" doc:"like reasons, but reasons that differ only in ids count together"`
+	Messages []deadLetter         `json:"messages" doc:"dead letters that match the filters, the newest first"`
+	Jobs     []resend.JobState    `json:"jobs" doc:"running and finished jobs that resend the group's dead letters, the newest first"`
+
+	ToResend int64 `json:"-"` // number of those that the button resends
+	Partly   bool  `json:"-"` // ToResend is unknown: not all dead letters were compared with the query
+}
+
+type deadLetter struct {
+	messageops.MessageRow
+	Origin string    `json:"originalTopic" doc:"topic that the message was originally sent to"`
+	Resent time.Time `json:"resent,omitzero" doc:"time at which the dead letter was resent; absent if it has not been resent"`
+}
+
+// Open returns the number of dead letters that were not resent.
+func (p *DeadLetterPage) Open() int64 { return p.Count - p.Resent }
+
+// examined is the number of dead letters that a page examines.
+const examined = 2000
+
+func ShowDeadLetters(ctx context.Context, c *api.Call, in *deadLettersQuery) (*DeadLetterPage, error) {
+	c.Jobs.Follow(ctx, in.Group)
+	letters, err := groupadmin.ReadDeadLetters(ctx, c.Admin, c.Target, in.Group)
+	if err = c.Partial(err); err != nil {
+		return nil, err
+	}
+	_ = c.Jobs.Load(ctx, c.Admin, in.Group, letters.Spans) // the page shows what is known
+	p := &DeadLetterPage{Query: *in, Group: in.Group, Count: letters.Count(), Resent: c.Jobs.CountResent(in.Group, letters.Spans), Messages: []deadLetter{}, Jobs: c.Jobs.All(in.Group)}
+	if g := c.Snap.Groups[in.Group]; g != nil {
+		p.Lite = g.Lite
+	}
+	type row struct {
+		deadLetter
+		matches bool
+	}
+	end, err := messageops.BeginSearch(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	defer end()
+	sel := selectLetters(c, in.Group, in.letterFilter, resentFilter{}) // the counts below need both states
+	query := messagesearch.PageQuery{Count: examined, MaxRead: c.MaxRead}
+	found, err := messagesearch.ReadPage(ctx, c.Admin, letters.Spans, query, func(m *messageadmin.Stored) (row, bool) {
+		return row{
+			deadLetter{MessageRow: messageops.RowOf(m), Origin: m.Origin(), Resent: c.Jobs.ResentAt(in.Group, m.Place())},
+			sel.Matches(m),
+		}, true
+	})
+	if err != nil {
+		return nil, err
+	}
+	p.Examined = len(found.Rows)
+	counts := map[string]int64{}
+	var rows []deadLetter
+	toResend := in.toResend()
+	for _, m := range found.Rows {
+		if m.matches && toResend.matchesTime(m.Resent) {
+			p.ToResend++
+		}
+		if !in.matchesTime(m.Resent) {
+			continue
+		}
+		counts[m.Reason]++
+		if m.matches {
+			rows = append(rows, m.deadLetter)
+		}
+	}
+	switch {
+	case in.Active():
+		p.Partly = int64(p.Examined) < p.Count
+	case toResend.State == "resent":
+		p.ToResend = p.Resent
+	default:
+		p.ToResend = p.Open()
+	}
+	p.Reasons = resend.SortedReasons(counts)
+	p.Patterns = resend.SortedPatterns(counts)
+	rows, p.PageInfo = api.PageOf(rows, in.Page)
+	p.Messages = append(p.Messages, rows...)
+	return p, nil
+}
+
+type resendInput struct {
+	api.GroupName
+	Places []string `json:"places" selects:"true" doc:"positions of the dead letters to resend, each in the form broker:queue@offset; if given, it must not be empty, and reason, text and state are ignored; default: all dead letters that match those filters"`
+	letterFilter
+	ToTopic bool    `json:"toTopic" doc:"true sends the messages to their original topic, where all groups receive them; default: only this group receives them"`
+	Rate    float64 `json:"rate" doc:"maximum number of messages to resend per second; default: no limit"`
+	State   string  `json:"state" enum:"open|resent|all" doc:"which dead letters to resend; open means those that have not been resent yet; default: open"`
+}
+
+// resendConflict returns the refusal of a resend while another one is running.
+func resendConflict(group string) error {
+	return apierror.Refused(http.StatusConflict, "dead letters of group %s are being resent: wait until that ends, or stop the job",
+		group)
+}
+
+// ResendDeadLetters starts a job. The brokers refuse it if another resend has any of its dead letters. RocketMQ's
+// brokers cannot do that, so a console also runs only one job for each group.
+func ResendDeadLetters(ctx context.Context, c *api.Call, in *resendInput) (_ *api.Done, err error) {
+	if !c.Jobs.Reserve(in.Group) {
+		return nil, resendConflict(in.Group)
+	}
+	defer func() {
+		if err != nil {
+			c.Jobs.Release(in.Group)
+		}
+	}()
+	letters, err := groupadmin.ReadDeadLetters(ctx, c.Admin, c.Target, in.Group)
+	topic := protocol.DeadLetterTopic(in.Group)
+	missed, err := messageadmin.Unreached(ctx, c.Admin, c.Target, topic, letters.Spans, err)
+	if err != nil {
+		return nil, err
+	}
+	if len(in.Places) > 0 {
+		missed = nil
+	}
+	if in.Rate < 0 {
+		return nil, apierror.Invalid("rate=%g: want 0 or more", in.Rate)
+	}
+	if err := c.Jobs.Load(ctx, c.Admin, in.Group, letters.Spans); err != nil {
+		return nil, err
+	}
+	state := resentFilter{cmp.Or(in.State, "open")}
+	sel := selectLetters(c, in.Group, in.letterFilter, state)
+	for _, text := range in.Places {
+		place, err := messageops.ParsePlace(text)
+		if err != nil {
+			return nil, err
+		}
+		sel.Only = append(sel.Only, place)
+	}
+	spans, err := messageadmin.Narrow(ctx, c.Admin, letters, sel)
+	if err != nil {
+		return nil, err
+	}
+	if len(in.Places) == 0 && (in.Active() || state.State == "resent" || state.State == "open" && c.Jobs.HasResent(in.Group)) {
+		if spans, err = sel.Exact(ctx, c.Admin, spans, c.Reads); err != nil {
+			return nil, err
+		}
+	}
+	total := int64(0)
+	for i := range spans {
+		total += spans[i].Count()
+	}
+	if total == 0 {
+		return nil, cmp.Or(missed, apierror.Invalid("there is no dead letter to resend"))
+	}
+	job := &messageadmin.ResendJob{Group: in.Group, Spans: spans, ToTopic: in.ToTopic, Rate: in.Rate}
+	if err := job.Check(ctx, c.Admin); err != nil {
+		return nil, err
+	}
+	if len(in.Places) == 0 && state.State == "open" {
+		// Another resend may have ended between the selection and the claim.
+		job.SkipResent = func(*protocol.ResentRange) bool { return true }
+	}
+	if err := job.Claim(ctx, c.Admin); errors.Is(err, protocol.ErrResendRunning) {
+		return nil, resendConflict(in.Group)
+	} else if err != nil {
+		return nil, err
+	}
+	followed, _ := messageadmin.Follow(ctx, c.Admin, c.Target, job) // without it, the outcome is unknown
+	c.Watcher.PrepareSharing(ctx)
+	id := c.Jobs.Start(in.Group, c.User.Name, total, followed, func(ctx context.Context, report func(messageadmin.Resent) error) error {
+		memory, release := c.JobMemory("resend job of " + in.Group)
+		defer release()
+		job.Memory = memory
+		_, err := messageadmin.Resend(c.User.Attribute(ctx), c.Admin, job, report)
+		_ = c.Jobs.Load(ctx, c.Admin, in.Group, letters.Spans) // The watcher asks again.
+		return cmp.Or(err, missed)
+	})
+	c.Note("messages", total)
+	return &api.Done{Message: c.Say("Resending dead letters: %d.", total), Location: "/jobs/" + id}, nil
+}
+
+type exportQuery struct {
+	api.GroupName
+	letterFilter
+	resentFilter
+	messageops.ExportOptions
+}
+
+func ExportDeadLetters(ctx context.Context, c *api.Call, in *exportQuery) (*api.Download, error) {
+	letters, err := groupadmin.ReadDeadLetters(ctx, c.Admin, c.Target, in.Group)
+	if err != nil {
+		return nil, err
+	}
+	_ = c.Jobs.Load(ctx, c.Admin, in.Group, letters.Spans) // the file has what is known
+	sel := selectLetters(c, in.Group, in.letterFilter, in.resentFilter)
+	return in.Download("dead-letters-"+in.Group, messageops.ExportColumns, func(ctx context.Context, put messageops.ExportFunc) error {
+		for m, err := range sel.Messages(ctx, c.Admin, letters.Spans, c.Reads) {
+			if err != nil {
+				return err
+			}
+			e := messageops.ExportOf(m)
+			if err := put(e, e.Row()); err != nil {
+				return err
+			}
+		}
+		return nil
+	}), nil
+}
+
+func ClearDeadLetters(ctx context.Context, c *api.Call, in *api.GroupName) (*api.Done, error) {
+	if err := topicops.RemoveTopic(ctx, c, protocol.DeadLetterTopic(in.Group)); err != nil {
+		return nil, err
+	}
+	return &api.Done{Message: c.Deleted("The dead letters of group %s were deleted.", in.Group, false), Location: "/dead-letters"}, nil
+}

@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package groupops
+
+import (
+	"context"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/console/api"
+	"github.com/goddard-mq/goddard/internal/console/apierror"
+	"github.com/goddard-mq/goddard/internal/console/watch"
+	"github.com/goddard-mq/goddard/internal/parallel"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+type resetInput struct {
+	api.GroupName
+	Topic string    `json:"topic" need:"true" doc:"topic in which the group's offsets are reset"`
+	To    string    `json:"to" enum:"beginning|end|time" need:"true" doc:"where the group continues: at the oldest stored message, after the newest message, or at the given time"`
+	Time  time.Time `json:"time" doc:"required if the parameter to is time; the group continues with the first message that was stored at or after this time"`
+}
+
+// ResetPage shows what a reset of offsets changes.
+type ResetPage struct {
+	Input   resetInput     `json:"-"`
+	Topics  []string       `json:"-"`
+	Changes []offsetChange `json:"changes" doc:"change of the offset in each queue"`
+	Again   int64          `json:"consumedAgain" doc:"number of messages that the group would consume again"`
+	Skipped int64          `json:"skipped" doc:"number of unread messages that the group would skip"`
+	First   time.Time      `json:"firstStored,omitzero" doc:"time at which the oldest repeated or skipped message was stored; absent if no such message could be read"`
+	Last    time.Time      `json:"lastStored,omitzero" doc:"time at which the newest repeated or skipped message was stored; absent if no such message could be read"`
+
+	OtherSides []string `json:"otherSides,omitempty" doc:"the lanes of the group, or its base; the numbers include their messages, which the reset does not affect"`
+}
+
+// InFuture reports whether the group would continue at a time that is not reached yet.
+func (p *ResetPage) InFuture() bool { return p.Input.Time.After(time.Now()) }
+
+type offsetChange struct {
+	Broker  string `json:"broker" doc:"name of the broker"`
+	Queue   int32  `json:"queue" doc:"id of the queue at its broker"`
+	From    int64  `json:"from" doc:"offset of the group before the reset"`
+	To      int64  `json:"to" doc:"offset of the group after the reset"`
+	Again   int64  `json:"consumedAgain" doc:"number of messages of the queue that the group would consume again"`
+	Skipped int64  `json:"skipped" doc:"number of unread messages of the queue that the group would skip"`
+}
+
+func (in *resetInput) plan(ctx context.Context, c *api.Call) (*groupadmin.OffsetPlan, error) {
+	if in.To == "time" && in.Time.IsZero() {
+		return nil, apierror.Invalid("enter the time at which the group continues")
+	}
+	return groupadmin.PlanReset(ctx, c.Admin, c.Target, in.Group, in.Topic, nil, groupadmin.Position{At: in.Time, Latest: in.To == "end"})
+}
+
+func PreviewReset(ctx context.Context, c *api.Call, in *resetInput) (*ResetPage, error) {
+	if in.To != "time" {
+		in.Time = time.Time{}
+	}
+	plan, err := in.plan(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	p := &ResetPage{Input: *in, Changes: []offsetChange{}, OtherSides: plan.OtherSides}
+	for i := range plan.Changes {
+		ch := &plan.Changes[i]
+		p.Changes = append(p.Changes, offsetChange{ch.Broker.Name, ch.QueueID, ch.From, ch.To, ch.Again(), ch.Skipped()})
+		p.Again, p.Skipped = p.Again+ch.Again(), p.Skipped+ch.Skipped()
+	}
+	p.setTimes(ctx, c, plan.Changes)
+	return p, nil
+}
+
+// setTimes sets when the first and the last message were stored that are consumed again or skipped. It leaves out those that cannot be read.
+func (p *ResetPage) setTimes(ctx context.Context, c *api.Call, changes []groupadmin.OffsetChange) {
+	var ends []topicadmin.QueueSpan // the first and the last message of each queue
+	for i := range changes {
+		ch := &changes[i]
+		if first, end := max(min(ch.From, ch.To), ch.First), max(ch.From, ch.To); first < end && ch.QueueID != protocol.AllLiteTopics {
+			s := topicadmin.QueueSpan{Broker: ch.Broker, Topic: ch.Topic, QueueID: ch.QueueID, First: first, End: first + 1}
+			ends = append(ends, s)
+			s.First, s.End = end-1, end
+			ends = append(ends, s)
+		}
+	}
+	times := make([]time.Time, len(ends))
+	parallel.For(api.MaxParallel, len(ends), func(i int) {
+		for m, err := range messageadmin.Messages(ctx, c.Admin, ends[i]) {
+			if err == nil {
+				times[i] = m.StoredAt()
+			}
+		}
+	})
+	for _, t := range times {
+		if !t.IsZero() && (p.First.IsZero() || t.Before(p.First)) {
+			p.First = t
+		}
+		if t.After(p.Last) {
+			p.Last = t
+		}
+	}
+}
+
+func ResetOffsets(ctx context.Context, c *api.Call, in *resetInput) (*api.Done, error) {
+	plan, err := in.plan(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	if err := setOffsets(ctx, c, plan, ""); err != nil {
+		return nil, err
+	}
+	return &api.Done{Message: c.Say("Group %s continues at the new offsets.", in.Group), Location: "/groups/" + url.PathEscape(in.Group)}, nil
+}
+
+// setOffsets applies a plan, and records it for the page of the group and for the audit log. For place, see Reset.Place.
+func setOffsets(ctx context.Context, c *api.Call, plan *groupadmin.OffsetPlan, place string) error {
+	c.Note("oldOffsets", watch.OldOffsets(plan))
+	// The number of consumed messages is computed from offsets. This entry is for the case that they are read during the change.
+	c.Watcher.Resets.Add(c.Snap.Cluster, &groupadmin.OffsetPlan{Group: plan.Group}, "")
+	brokers, err := groupadmin.SetOffsets(ctx, c.Admin, plan)
+	plan.Changes = slices.DeleteFunc(plan.Changes, func(ch groupadmin.OffsetChange) bool { return !slices.Contains(brokers, ch.Broker) })
+	c.Watcher.Resets.Add(c.Snap.Cluster, plan, place)
+	skipped, again := int64(0), int64(0)
+	for i := range plan.Changes {
+		skipped, again = skipped+plan.Changes[i].Skipped(), again+plan.Changes[i].Again()
+	}
+	c.Note("skipped", skipped)
+	c.Note("consumedAgain", again)
+	return err
+}

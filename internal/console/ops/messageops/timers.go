@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package messageops
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/access/namespace"
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/console/api"
+	"github.com/goddard-mq/goddard/internal/console/apierror"
+	"github.com/goddard-mq/goddard/internal/console/watch"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+type timerQuery struct {
+	Topic string    `json:"topic" doc:"return only messages for this topic; default: all topics"`
+	Since time.Time `json:"since" time:"ahead" doc:"return only messages that are due at or after this time; a duration such as 10m counts forward from now"`
+	Until time.Time `json:"until" time:"ahead" doc:"return only messages that are due before this time; a duration such as 10m counts forward from now"`
+}
+
+type TimerList struct {
+	Query  timerQuery   `json:"-"`
+	Topics []topicCount `json:"topics" doc:"number of waiting timed messages in each topic, regardless of the filters"`
+	Timers []timerRow   `json:"timers" doc:"timed messages that match the filters, the earliest delivery first; at most 500"`
+	Total  int64        `json:"total" doc:"number of all waiting timed messages, regardless of the filters"`
+	// RocketMQ's brokers have no request for this list.
+	Unknown bool `json:"unknown" doc:"true if the brokers cannot list timed messages; you can still cancel a message with its handle"`
+}
+
+type topicCount struct {
+	Topic string `json:"topic" doc:"name of the topic"`
+	Count int64  `json:"count" doc:"number of timed messages that wait for delivery to the topic"`
+}
+
+type timerRow struct {
+	ID     string    `json:"id" doc:"message id"`
+	Place  string    `json:"place" doc:"position of the waiting message in the topic rmq_sys_wheel_timer, in the form broker:log@physicalOffset"`
+	Topic  string    `json:"topic" doc:"topic to which the message will be delivered"`
+	Keys   string    `json:"keys,omitempty" doc:"keys of the message, separated by spaces; absent if the message has no keys"`
+	Due    time.Time `json:"deliverAt" doc:"time at which the message will be delivered"`
+	Stored time.Time `json:"stored" doc:"time at which the broker stored the message"`
+	Broker string    `json:"broker" doc:"name of the broker"`
+	Handle string    `json:"handle" doc:"value for POST /timers/cancel that cancels the delivery"`
+}
+
+// Path returns the path of the message's page.
+func (t timerRow) Path() string {
+	return (&MessageRow{Topic: protocol.TopicWheelTimer, Place: t.Place}).Path()
+}
+
+// timer returns the waiting message with a recall handle.
+func timer(ctx context.Context, c *api.Call, h protocol.RecallHandle) (*messageadmin.Timer, error) {
+	// The time in the handle is rounded.
+	around := messageadmin.TimerQuery{Topic: h.Topic, From: time.UnixMilli(h.DeliverAt).Add(-2 * time.Second), Until: time.UnixMilli(h.DeliverAt).Add(2 * time.Second)}
+	timers, err := messageadmin.Timers(ctx, c.Admin, admin.Target{Cluster: c.Target.Cluster, Broker: h.Broker}, around)
+	if i := slices.IndexFunc(timers, func(t messageadmin.Timer) bool { return t.UniqueID == h.ID }); i >= 0 {
+		return &timers[i], nil
+	}
+	return nil, cmp.Or(err, messageadmin.ErrNoTimer)
+}
+
+// maxTimers is the number of timed messages and of transactions in a list.
+const maxTimers = 500
+
+func ListTimers(ctx context.Context, c *api.Call, in *timerQuery) (*TimerList, error) {
+	list := &TimerList{Query: *in, Timers: []timerRow{}, Topics: []topicCount{}}
+	counts, err := messageadmin.TimerCounts(ctx, c.Admin, c.Target)
+	if errors.Is(err, messageadmin.ErrNoTimerList) {
+		list.Unknown = true
+		return list, nil
+	}
+	if err = c.Partial(err); err != nil {
+		return nil, err
+	}
+	for _, topic := range slices.Sorted(maps.Keys(watch.KeysWithin(c.Namespace, counts))) {
+		list.Topics = append(list.Topics, topicCount{topic, counts[topic]})
+		list.Total += counts[topic]
+	}
+	timers, err := messageadmin.Timers(ctx, c.Admin, c.Target, messageadmin.TimerQuery{Namespace: c.Namespace, Topic: in.Topic, From: in.Since, Until: in.Until, Max: maxTimers})
+	if err = c.Partial(err); err != nil {
+		return nil, err
+	}
+	for _, t := range timers[:min(len(timers), maxTimers)] {
+		list.Timers = append(list.Timers, timerRow{t.UniqueID, LogPlace(t.Broker.Name, t.PhysicalOffset), t.Topic, t.Keys, time.UnixMilli(t.DeliverAt), time.UnixMilli(t.StoreTimestamp), t.Broker.Name, t.RecallHandle})
+	}
+	return list, nil
+}
+
+type timerHandle struct {
+	Handle string `json:"handle" need:"true" secret:"true" doc:"handle of the message, from the list of timed messages or from the response to sending the message"`
+}
+
+func CancelTimer(ctx context.Context, c *api.Call, in *timerHandle) (*api.Done, error) {
+	h, err := protocol.ParseRecallHandle(in.Handle)
+	if err != nil {
+		return nil, apierror.Invalid("handle: %v", err)
+	}
+	if !namespace.Contains(c.Namespace, h.Topic) {
+		return nil, messageadmin.ErrNoTimer
+	}
+	c.Note("topic", h.Topic)
+	c.Note("id", h.ID)
+	c.Note("deliverAt", time.UnixMilli(h.DeliverAt).UTC().Format(time.RFC3339))
+	if t, err := timer(ctx, c, h); err == nil && t.Keys != "" {
+		c.Note("keys", t.Keys)
+	}
+	if err := messageadmin.CancelTimer(ctx, c.Admin, c.Target, in.Handle); err != nil {
+		return nil, err
+	}
+	return &api.Done{Message: c.Say("The message will not be delivered.")}, nil
+}

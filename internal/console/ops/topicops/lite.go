@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package topicops
+
+import (
+	"context"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/console/api"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+type liteQuery struct {
+	api.TopicName
+	Group  string `json:"group" doc:"consumer group whose unread messages and subscribers are counted; default: the group that is furthest behind"`
+	Prefix string `json:"prefix" doc:"return only lite topics whose name begins with this text"`
+}
+
+type LitePage struct {
+	Query  liteQuery `json:"-"`
+	Total  int64     `json:"total" doc:"number of lite topics that match the prefix, including those that are not listed"`
+	Topics []liteRow `json:"liteTopics" doc:"at most 200 lite topics; those with the most unread messages come first"`
+}
+
+type liteRow struct {
+	Name        string    `json:"name" doc:"name of the lite topic"`
+	Broker      string    `json:"broker" doc:"name of the broker"`
+	Messages    int64     `json:"messages" doc:"number of messages in the lite topic"`
+	Unread      int64     `json:"unreadMessages" doc:"lag: number of messages that the group has not consumed yet"`
+	InFlight    int64     `json:"inFlightMessages" doc:"number of messages that consumers have received but not yet acknowledged"`
+	Subscribers int32     `json:"subscribers" doc:"number of subscribers of the lite topic"`
+	Last        time.Time `json:"lastMessage,omitzero" doc:"time at which the newest message was stored; absent if there is no message or the time is unknown"`
+}
+
+const maxLiteRows = 200
+
+func ListLiteTopics(ctx context.Context, c *api.Call, in *liteQuery) (*LitePage, error) {
+	topics, total, err := groupadmin.LiteTopics(ctx, c.Admin, c.Target, protocol.ListLiteTopicsHeader{Topic: in.Topic, Group: in.Group, Prefix: in.Prefix, Max: maxLiteRows})
+	if err = c.Partial(err); err != nil {
+		return nil, err
+	}
+	p := &LitePage{Query: *in, Total: total, Topics: []liteRow{}}
+	for _, t := range topics {
+		row := liteRow{Name: t.Name, Broker: t.Broker, Messages: t.Messages, Unread: t.Unread, InFlight: t.InFlight, Subscribers: t.Subscribers}
+		if t.LastStored > 0 {
+			row.Last = time.UnixMilli(t.LastStored)
+		}
+		p.Topics = append(p.Topics, row)
+	}
+	return p, nil
+}

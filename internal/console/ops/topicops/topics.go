@@ -1,0 +1,440 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package topicops
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/safety"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/console/api"
+	"github.com/goddard-mq/goddard/internal/console/apierror"
+	"github.com/goddard-mq/goddard/internal/console/display"
+	"github.com/goddard-mq/goddard/internal/console/naming"
+	"github.com/goddard-mq/goddard/internal/console/watch"
+	"github.com/goddard-mq/goddard/internal/parallel"
+	"github.com/goddard-mq/goddard/internal/wire/attr"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+type topicsQuery struct {
+	Text string `json:"q" doc:"return only topics whose name contains all words of this text, ignoring case"`
+	Kind string `json:"kind" enum:"normal|retry|dead-letter|system" doc:"kind of topics to return; default: normal"`
+	Sort string `json:"sort" enum:"name|rate|groups" doc:"sort by name, by message rate (highest first) or by number of consumer groups (most first); default: name"`
+	api.Paging
+}
+
+type TopicList struct {
+	api.PageInfo
+	Query  topicsQuery `json:"-"`
+	Topics []TopicRow  `json:"topics" doc:"topics on this page"`
+}
+
+type TopicRow struct {
+	Name     string    `json:"name" doc:"name of the topic"`
+	Kind     string    `json:"kind" doc:"kind of the topic: normal, retry, dead-letter or system"`
+	Rate     float64   `json:"messagesPerSecond" doc:"new messages per second; 0 while rateKnown is false"`
+	Rated    bool      `json:"rateKnown" doc:"false until the console has measured messagesPerSecond"`
+	Groups   int       `json:"groups" doc:"number of consumer groups that have offsets in the topic"`
+	Queues   int       `json:"queues,omitempty" doc:"number of queues at all brokers together; absent if unknown, and in the overview"`
+	Messages int64     `json:"messages,omitempty" doc:"number of stored messages; absent if 0 or unknown, and in the overview"`
+	Last     time.Time `json:"lastMessage,omitzero" doc:"time at which the newest message was stored; absent if there is no message or the time is unknown"`
+	Unknown  bool      `json:"unknown,omitempty" doc:"true if no broker of the topic responds"`
+
+	Size *protocol.TopicSize `json:"size,omitempty" doc:"storage that the topic uses, counting one replica; absent unless all brokers of the topic report it"`
+}
+
+func ListTopics(ctx context.Context, c *api.Call, in *topicsQuery) (*TopicList, error) {
+	in.Kind, in.Sort = cmp.Or(in.Kind, naming.KindNormal), cmp.Or(in.Sort, "name")
+	s := c.Snap
+	var names []string
+	for _, topic := range s.Topics {
+		if s.KindOf(topic) == in.Kind && naming.Contains(topic, in.Text) {
+			names = append(names, topic)
+		}
+	}
+	switch in.Sort {
+	case "rate":
+		slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(s.TopicRate[b], s.TopicRate[a]) })
+	case "groups":
+		slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(s.TopicGroups[b], s.TopicGroups[a]) })
+	}
+	list := &TopicList{Query: *in}
+	names, list.PageInfo = api.PageOf(names, in.Page)
+	list.Topics = make([]TopicRow, len(names))
+	parallel.For(api.MaxParallel, len(names), func(i int) {
+		row := TopicRow{Name: names[i], Kind: in.Kind, Groups: s.TopicGroups[names[i]]}
+		row.Rate, row.Rated = s.TopicRate[names[i]]
+		queues, err := topicadmin.TopicStats(ctx, c.Admin, c.Target, names[i])
+		row.Unknown = !api.SomeResponded(err) && !errors.Is(err, admin.ErrNoTopic) // it may be deleted
+		for _, q := range queues {
+			row.Queues++
+			row.Messages += max(q.MaxOffset-q.MinOffset, 0)
+			if t := time.UnixMilli(q.LastUpdateTimestamp); q.LastUpdateTimestamp > 0 && t.After(row.Last) {
+				row.Last = t
+			}
+		}
+		if err == nil {
+			row.Size, _ = topicadmin.Size(ctx, c.Admin, c.Target, names[i])
+			row.Messages = withoutGaps(row.Messages, row.Size)
+		}
+		list.Topics[i] = row
+	})
+	return list, nil
+}
+
+type topicQuery struct {
+	api.TopicName
+	api.ChartQuery
+}
+
+type TopicPage struct {
+	TopicRow
+	Range      string            `json:"range" doc:"length of the period that the charts cover"`
+	Charts     []display.Chart   `json:"charts" doc:"chart of the topic's new messages per second"`
+	QueueRows  []queueRow        `json:"queueList" doc:"queues of the topic at all brokers"`
+	Consumers  []topicGroup      `json:"consumerGroups" doc:"consumer groups of the topic, without system groups"`
+	Settings   []topicSettings   `json:"settings" doc:"settings of the topic at each broker"`
+	Day        int64             `json:"messagesIn24Hours" doc:"number of messages that arrived in the last 24 hours and are still stored"`
+	Attributes map[string]string `json:"attributes,omitempty" doc:"attributes of the topic, such as message.type, by name; absent if there are none"`
+	Dedup      []DedupRow        `json:"deduplication,omitempty" doc:"deduplication window at each broker; absent if the topic has no window"`
+}
+
+type queueRow struct {
+	Broker string    `json:"broker" doc:"name of the broker"`
+	Queue  int32     `json:"queue" doc:"id of the queue at its broker"`
+	First  int64     `json:"firstOffset" doc:"offset at which the stored messages of the queue begin"`
+	End    int64     `json:"endOffset" doc:"offset that the next message in the queue will get"`
+	Last   time.Time `json:"lastMessage,omitzero" doc:"time at which the newest message was stored; absent if there is no message or the time is unknown"`
+}
+
+// Count returns the number of messages in the queue.
+func (q queueRow) Count() int64 { return max(q.End-q.First, 0) }
+
+type topicGroup struct {
+	Name string `json:"name" doc:"name of the consumer group"`
+	Lag  int64  `json:"unreadMessages" doc:"lag: number of messages of this topic that the group has not consumed yet"`
+}
+
+type topicSettings struct {
+	Broker string `json:"broker" doc:"name of the broker"`
+	Read   int32  `json:"readQueues" doc:"number of queues at this broker that consumers read from"`
+	Write  int32  `json:"writeQueues" doc:"number of queues at this broker that producers write to"`
+	Perm   int32  `json:"permission" doc:"access to the topic: 2 is write only, 4 is read only, and 6 is read and write"`
+	Order  bool   `json:"ordered" doc:"true if the topic is marked as ordered, as by goddard topic create --order"`
+
+	Retention topicadmin.Retention `json:"retention" doc:"how long this broker keeps the messages of the topic"`
+}
+
+// Access returns the access to the topic, "" if it differs between brokers.
+func (p *TopicPage) Access() string {
+	access := ""
+	for i, s := range p.Settings {
+		if i > 0 && Accesses[s.Perm&6] != access {
+			return ""
+		}
+		access = Accesses[s.Perm&6]
+	}
+	return access
+}
+
+// Most returns the largest number of queues at a broker.
+func (p *TopicPage) Most() int32 {
+	most := int32(0)
+	for _, s := range p.Settings {
+		most = max(most, s.Write)
+	}
+	return most
+}
+
+// Even reports whether all brokers have the same number of queues.
+func (p *TopicPage) Even() bool {
+	return !slices.ContainsFunc(p.Settings, func(s topicSettings) bool { return s.Write != p.Settings[0].Write })
+}
+
+// Accesses are the names of permissions.
+var Accesses = map[int32]string{6: "read and write", 4: "read only", 2: "write only", 0: "no access"}
+
+// Access returns the access to the topic at the broker.
+func (s topicSettings) Access() string { return Accesses[s.Perm&6] }
+
+func ShowTopic(ctx context.Context, c *api.Call, in *topicQuery) (*TopicPage, error) {
+	queues, err := topicadmin.TopicStats(ctx, c.Admin, c.Target, in.Topic)
+	if err = c.Partial(err); err != nil {
+		return nil, err
+	}
+	part := watch.SpanOf(in.Range)
+	p := &TopicPage{Range: part.Name, QueueRows: []queueRow{}, Consumers: []topicGroup{}, Settings: []topicSettings{}}
+	p.Name, p.Kind, p.Queues = in.Topic, c.Snap.KindOf(in.Topic), len(queues)
+	p.Rate, p.Rated = c.Snap.TopicRate[in.Topic]
+	for _, q := range slices.SortedFunc(maps.Keys(queues), protocol.MessageQueue.Compare) {
+		o := queues[q]
+		row := queueRow{Broker: q.BrokerName, Queue: q.QueueID, First: o.MinOffset, End: o.MaxOffset}
+		if o.LastUpdateTimestamp > 0 {
+			row.Last = time.UnixMilli(o.LastUpdateTimestamp)
+		}
+		p.Messages += row.Count()
+		if row.Last.After(p.Last) {
+			p.Last = row.Last
+		}
+		p.QueueRows = append(p.QueueRows, row)
+	}
+	groups, err := topicadmin.TopicGroups(ctx, c.Admin, c.Target, in.Topic)
+	if err = c.Partial(err); err != nil {
+		return nil, err
+	}
+	groups = slices.DeleteFunc(groups, naming.IsSystemGroup)
+	p.Consumers = make([]topicGroup, len(groups))
+	parallel.For(api.MaxParallel, len(groups), func(i int) {
+		p.Consumers[i].Name = groups[i]
+		stats, _ := groupadmin.ConsumeStats(ctx, c.Admin, c.Target, groups[i], in.Topic)
+		if stats != nil {
+			for _, o := range stats.OffsetTable {
+				p.Consumers[i].Lag += o.Lag()
+			}
+		}
+	})
+	p.Groups = len(groups)
+	p.Size, _ = topicadmin.Size(ctx, c.Admin, c.Target, in.Topic) // Java brokers do not know the request
+	p.Messages = withoutGaps(p.Messages, p.Size)
+	configs, err := topicadmin.TopicConfigs(ctx, c.Admin, c.Target, in.Topic)
+	if err = c.Partial(err); err != nil {
+		return nil, err
+	}
+	retentions := topicadmin.Retentions(ctx, c.Admin, c.Target, in.Topic, configs)
+	for _, broker := range slices.Sorted(maps.Keys(configs)) {
+		t := configs[broker]
+		p.Settings = append(p.Settings, topicSettings{broker, t.ReadQueueNums, t.WriteQueueNums, t.Perm, t.Order, retentions[broker]})
+		p.Attributes = t.Attributes
+	}
+	if p.Dedup, err = dedupRows(ctx, c, in.Topic, configs); err != nil {
+		return nil, err
+	}
+	if p.Day, err = storedSince(ctx, c, queues, time.Now().Add(-24*time.Hour)); err != nil {
+		c.Warnings = append(c.Warnings, err.Error())
+	}
+	p.Charts = []display.Chart{c.NewChart("New messages", display.PerSecond, part, "", watch.SeriesTopic+in.Topic)}
+	return p, nil
+}
+
+// withoutGaps returns the number of messages of a topic whose queues span so many offsets. size may be nil.
+func withoutGaps(offsets int64, size *protocol.TopicSize) int64 {
+	if size == nil {
+		return offsets
+	}
+	return max(offsets-size.RemovedMessages, 0)
+}
+
+// Compacted reports whether the topic is compacted.
+func (p *TopicPage) Compacted() bool { return protocol.IsCompacted(p.Attributes) }
+
+// storedSince returns the number of messages in queues that were stored since a time.
+func storedSince(ctx context.Context, c *api.Call, queues map[protocol.MessageQueue]protocol.TopicOffset, since time.Time) (int64, error) {
+	masters, err := c.Admin.Readable(ctx, c.Target)
+	if err != nil {
+		return 0, err
+	}
+	var spans []topicadmin.QueueSpan
+	for q, o := range queues {
+		i := slices.IndexFunc(masters, func(b admin.Broker) bool { return b.Name == q.BrokerName })
+		if i >= 0 && o.LastUpdateTimestamp >= since.UnixMilli() {
+			spans = append(spans, topicadmin.QueueSpan{Broker: masters[i], Topic: q.Topic, QueueID: q.QueueID, First: o.MinOffset, End: o.MaxOffset})
+		}
+	}
+	var n atomic.Int64
+	errs := make([]error, len(spans))
+	parallel.For(api.MaxParallel, len(spans), func(i int) {
+		var part []topicadmin.QueueSpan
+		if part, errs[i] = messageadmin.Since(ctx, c.Admin, slices.Clone(spans[i:i+1]), since); errs[i] == nil {
+			n.Add(part[0].Count())
+		}
+	})
+	return n.Load(), errors.Join(errs...)
+}
+
+type topicInput struct {
+	Name   string `json:"name" need:"true" doc:"name of the new topic; it can contain letters, digits and the characters _ - % |"`
+	Queues int32  `json:"queues" doc:"number of queues at each broker; default: 8"`
+	Broker string `json:"broker" doc:"name of the only broker that gets the topic; default: all brokers of the cluster"`
+	Type   string `json:"type" enum:"NORMAL|FIFO|DELAY|TRANSACTION" doc:"type of messages that the topic accepts from RocketMQ 5 clients; default: any type"`
+	Dedup  int32  `json:"dedupSeconds" doc:"length of the deduplication window, in seconds, at most 604800; a topic with a window is created at only one broker; default: no deduplication"`
+	By     string `json:"dedupBy" enum:"id|key" doc:"whether duplicates are recognized by message id or by key; ignored without dedupSeconds; default: id"`
+
+	Retention string `json:"retention" doc:"how long messages are kept, in whole hours, such as 36h or 7d; default: the brokers' fileReservedTime"`
+	Compacted bool   `json:"compacted" doc:"true keeps the last message of each key beyond the retention time; this cannot be changed later; default: false"`
+}
+
+const defaultQueues = 8
+
+func CreateTopic(ctx context.Context, c *api.Call, in *topicInput) (*api.DoneWarned, error) {
+	target := c.Target
+	target.Broker = in.Broker
+	cfg := protocol.NewTopicConfig(in.Name)
+	cfg.ReadQueueNums = cmp.Or(in.Queues, defaultQueues)
+	cfg.WriteQueueNums = cfg.ReadQueueNums
+	cfg.Attributes = map[string]string{}
+	if in.Type != "" {
+		cfg.Attributes["+message.type"] = in.Type
+	}
+	if in.Compacted {
+		cfg.Attributes["+"+protocol.AttrCleanupPolicy] = protocol.CleanupCompaction
+	}
+	if _, err := setRetention(cfg.Attributes, nil, in.Retention); err != nil {
+		return nil, err
+	}
+	if in.Dedup != 0 {
+		window, err := dedupChange{&in.Dedup, in.By}.of(nil)
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(cfg.Attributes, dedupAttributes(window))
+	}
+	warnings := safety.TopicCreation(ctx, c.Admin, target, cfg)
+	_, err := topicadmin.CreateTopic(ctx, c.Admin, target, cfg)
+	if _, exists := errors.AsType[*topicadmin.ExistsError](err); exists {
+		return nil, apierror.Invalid("topic %s exists already", in.Name)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &api.DoneWarned{Done: api.Done{Message: c.Say("Topic %s was created.", in.Name), Location: "/topics/" + url.PathEscape(in.Name)}, Warned: c.Warn(warnings)}, nil
+}
+
+type topicChange struct {
+	api.TopicName
+	Queues     int32  `json:"queues" doc:"new number of queues at each broker, which must not be smaller than the current number; default: unchanged"`
+	Permission int32  `json:"permission" doc:"new access to the topic: 2 is write only, 4 is read only, and 6 is read and write; default: unchanged"`
+	Retention  string `json:"retention" doc:"new retention time in whole hours, such as 36h or 7d, or the word default to remove the topic's own time; default: unchanged"`
+	dedupChange
+}
+
+// ChangeTopic changes the settings that are given and differ. Queues are added in steps, so that no group misses a message.
+func ChangeTopic(ctx context.Context, c *api.Call, in *topicChange) (*api.DoneWarned, error) {
+	configs, err := topicadmin.TopicConfigs(ctx, c.Admin, c.Target, in.Topic)
+	if err != nil {
+		return nil, err
+	}
+	warnings, err := in.plan(ctx, c, configs)
+	if err != nil {
+		return nil, err
+	}
+	windows := map[string]protocol.Dedup{} // those that change, by broker
+	for broker, cfg := range configs {
+		window, err := in.dedupChange.of(cfg.Attributes)
+		if err != nil {
+			return nil, err
+		}
+		if window != protocol.DedupOf(cfg.Attributes) {
+			windows[broker] = window
+		}
+	}
+	if !protocol.CanDedup(in.Topic) && len(windows) > 0 {
+		return nil, apierror.Invalid("topic %s cannot have a deduplication window", in.Topic)
+	}
+	fewer := false // brokers with fewer queues than wanted
+	for _, broker := range slices.Sorted(maps.Keys(configs)) {
+		fewer = fewer || configs[broker].WriteQueueNums < in.Queues
+	}
+	old := map[string]any{}
+	for broker, cfg := range configs {
+		values := map[string]any{"queues": cfg.WriteQueueNums, "permission": cfg.Perm & 6}
+		if _, changes := windows[broker]; changes {
+			window := protocol.DedupOf(cfg.Attributes)
+			values["dedupSeconds"], values["dedupBy"] = window.Window.Seconds(), window.By()
+		}
+		if in.Retention != "" {
+			values["retention"] = cmp.Or(cfg.Attributes[attr.ReserveTime], topicadmin.DefaultRetention)
+		}
+		old[broker] = values
+	}
+	var changed []string
+	defer func() {
+		if len(changed) > 0 {
+			c.Note("oldValues", old)
+		}
+	}()
+	failed := func(err error) error {
+		if len(changed) > 0 {
+			return fmt.Errorf("%w; already changed: %s", err, strings.Join(changed, ", "))
+		}
+		return err
+	}
+	if fewer {
+		plan, _, err := clusteradmin.PlanExpand(ctx, c.Admin, c.Target, in.Topic, in.Queues)
+		if err != nil {
+			return nil, err
+		}
+		plan = slices.DeleteFunc(plan, func(q topicadmin.QueueChange) bool { return configs[q.Broker.Name] == nil })
+		if _, err := clusteradmin.Expand(ctx, c.Admin, in.Topic, plan); err != nil {
+			return nil, err
+		}
+		changed = append(changed, c.Say("the number of queues to %d", in.Queues))
+		if configs, err = topicadmin.TopicConfigs(ctx, c.Admin, c.Target, in.Topic); err != nil {
+			return nil, failed(err)
+		}
+	}
+	updates := map[string]*protocol.TopicConfig{}
+	for _, broker := range slices.Sorted(maps.Keys(configs)) {
+		next := configs[broker].Clone()
+		next.Attributes = map[string]string{}
+		if in.Permission != 0 && next.Perm&6 != in.Permission {
+			next.Perm, updates[broker] = next.Perm&^6|in.Permission, next
+			changed = append(changed, c.Say("the access at %s", broker))
+		}
+		if window, changes := windows[broker]; changes {
+			next.Attributes, updates[broker] = dedupAttributes(window), next
+			changed = append(changed, c.Say("the deduplication window at %s", broker))
+		}
+		// in.plan has checked the parameter.
+		if differs, _ := setRetention(next.Attributes, configs[broker].Attributes, in.Retention); differs {
+			updates[broker] = next
+			changed = append(changed, c.Say("the retention time at %s", broker))
+		}
+	}
+	if _, err := topicadmin.UpdateTopic(ctx, c.Admin, c.Target, updates); err != nil {
+		return nil, failed(err)
+	}
+	if len(changed) == 0 {
+		return &api.DoneWarned{Done: api.Done{Message: c.Say("Nothing to change.")}, Warned: api.Warned{}}, nil
+	}
+	return &api.DoneWarned{Done: api.Done{Message: c.Say("Changed %s.", strings.Join(changed, ", "))}, Warned: *warnings}, nil
+}
+
+func DeleteTopic(ctx context.Context, c *api.Call, in *api.TopicName) (*api.DoneWarned, error) {
+	if c.Snap.KindOf(in.Topic) == naming.KindSystem {
+		return nil, apierror.Invalid("%s is a system topic: brokers need it", in.Topic)
+	}
+	warnings, _ := safety.TopicDeletion(ctx, c.Admin, c.Target, in.Topic) // the change itself reports brokers that fail
+	if err := RemoveTopic(ctx, c, in.Topic); err != nil {
+		return nil, err
+	}
+	text := c.Deleted("Topic %s was deleted.", in.Topic, !protocol.IsRetryTopic(in.Topic) && !protocol.IsDeadLetterTopic(in.Topic))
+	servers, _ := c.Admin.NameServers(ctx) // they were just used
+	if silent := slices.DeleteFunc(servers, func(addr string) bool { return !c.Admin.Silent(addr) }); len(silent) > 0 {
+		text += " " + c.Say("These name servers do not respond, and may list it until they are restarted: %s.", strings.Join(silent, ", "))
+	}
+	return &api.DoneWarned{Done: api.Done{Message: text, Location: "/topics"}, Warned: c.Warn(warnings)}, nil
+}
+
+// RemoveTopic deletes a topic of any kind.
+func RemoveTopic(ctx context.Context, c *api.Call, topic string) error {
+	brokers, err := topicadmin.DeleteTopic(ctx, c.Admin, c.Target, topic)
+	if naming.KindOf(topic) == naming.KindDead {
+		c.Jobs.Forget(naming.GroupOf(topic), brokers) // new dead letters get the same places
+	}
+	return err
+}

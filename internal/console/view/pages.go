@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package view
+
+import (
+	"bytes"
+	"html/template"
+	"maps"
+	"net/http"
+	"net/url"
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/console/account"
+	"github.com/goddard-mq/goddard/internal/console/api"
+	"github.com/goddard-mq/goddard/internal/console/apierror"
+	"github.com/goddard-mq/goddard/internal/console/display"
+	"github.com/goddard-mq/goddard/internal/console/ops/messageops"
+	"github.com/goddard-mq/goddard/internal/console/web"
+)
+
+// Pages holds the templates. They are parsed when they are needed, because that takes time and memory, and most servers show no page.
+type Pages struct {
+	SignOnURL string // the address at which single sign-on begins; "" if single sign-on is off
+
+	mu     sync.Mutex
+	byName map[string]*template.Template
+}
+
+func NewPages() *Pages { return &Pages{byName: map[string]*template.Template{}} }
+
+// Template returns a copy of the template of a page, which has layout.html around it.
+func (p *Pages) Template(page string) (*template.Template, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	t := p.byName[page]
+	if t == nil {
+		var err error
+		t, err = template.New("layout.html").Funcs(functions(&display.Printer{})).ParseFS(web.Files, "layout.html", "parts.html", page+".html")
+		if err != nil {
+			return nil, err
+		}
+		p.byName[page] = t
+	}
+	return t.Clone()
+}
+
+// pageData is the data of a template.
+type pageData struct {
+	Page     string // name of the template
+	User     account.User
+	Cluster  string
+	Clusters []string
+	Warnings []string
+	Absent   []string // brokers whose data the page lacks
+	Lang     string
+	Theme    string // light, dark, or "" to follow the system
+	URL      *url.URL
+	Origin   string // scheme, host and the prefix of a proxy, as in the browser
+	Data     any
+
+	Freshness string // warning about old or incomplete data, or ""
+
+	Confined   string   // the namespace to which the user is confined, or ""
+	Namespace  string   // the selected namespace, or ""
+	Namespaces []string // those that the user can select
+}
+
+// ScanURL returns the address of the search by content.
+func (v pageData) ScanURL() *url.URL { return &url.URL{Path: "/messages/search"} }
+
+// ExportURL returns the address that exports the results of the search on this page.
+func (v pageData) ExportURL() *url.URL {
+	query := v.URL.Query()
+	known := api.QueryNames(reflect.TypeFor[messageops.ScanConditions]())
+	maps.DeleteFunc(query, func(name string, _ []string) bool { return !slices.Contains(known, name) })
+	return &url.URL{Path: api.Prefix + "/messages/export", RawQuery: query.Encode()}
+}
+
+// Is reports whether the page belongs to an entry of the menu.
+func (v pageData) Is(names ...string) bool {
+	for _, name := range names {
+		if v.Page == name {
+			return true
+		}
+	}
+	return false
+}
+
+// MessagesURL returns the address of the search for messages.
+func (v pageData) MessagesURL() *url.URL { return &url.URL{Path: "/messages"} }
+
+// May reports whether the user has a role.
+func (v pageData) May(needs account.Role) bool { return v.User.Role.May(needs) }
+
+func (p *Pages) Show(w http.ResponseWriter, r *http.Request, c *api.Call, page string, status int, data any) {
+	v := pageData{Page: page, Lang: api.LangOf(r), URL: r.URL, Origin: "http://" + r.Host, Data: data}
+	if IsSecure(r) {
+		v.Origin = "https://" + r.Host
+	}
+	v.Origin += PrefixOf(r)
+	if k, err := r.Cookie("theme"); err == nil && (k.Value == "light" || k.Value == "dark") {
+		v.Theme = k.Value
+	}
+	print := &display.Printer{Lang: v.Lang, Zone: time.UTC, Now: time.Now()}
+	if c != nil {
+		v.User, v.Cluster, v.Clusters, v.Warnings, v.Absent, print.Zone = c.User, c.Snap.Cluster, c.Clusters, c.Warnings, c.Absent, c.Zone
+		v.Confined, v.Namespace, v.Namespaces = c.User.Namespace, c.Selected, c.Selectable
+		v.Freshness = c.FreshnessNotice(page)
+	}
+	var out bytes.Buffer
+	t, err := p.Template(page)
+	if err == nil {
+		err = t.Funcs(functions(print)).Execute(&out, v)
+	}
+	if err != nil {
+		if c != nil {
+			c.Log.Error("cannot show a page of the console", "page", page, "err", err)
+		}
+		http.Error(w, "The page cannot be shown. The log of the server has the reason.", http.StatusInternalServerError)
+		return
+	}
+	w.Header().Set("Content-Type", "text/html; charset=utf-8")
+	w.WriteHeader(status)
+	_, _ = w.Write(withLinks(out.Bytes(), r))
+}
+
+// Fail shows an error as a page.
+func (p *Pages) Fail(w http.ResponseWriter, r *http.Request, c *api.Call, err error) {
+	p.Show(w, r, c, "error", apierror.StatusOf(err), apierror.Failure{Error: apierror.Text(&display.Printer{Lang: api.LangOf(r)}, err)})
+}
+
+type LoginPage struct {
+	Next, Name, Error string
+
+	// These fields belong to single sign-on.
+	SignOnURL         string
+	SignOnError       string // already translated
+	ProviderLogoutURL string // set after a logout
+	PartialLogout     bool   // true if the other servers have not learned of the logout
+}
+
+func (p *Pages) Login(w http.ResponseWriter, r *http.Request, status int, fault string) {
+	next := r.URL.Query().Get("next")
+	if r.Method == http.MethodPost {
+		next = r.PostFormValue("next")
+	}
+	p.ShowLogin(w, r, status, LoginPage{Next: next, Name: r.PostFormValue("name"), Error: fault})
+}
+
+func (p *Pages) ShowLogin(w http.ResponseWriter, r *http.Request, status int, page LoginPage) {
+	page.Next = OwnPath(page.Next)
+	page.SignOnURL = p.SignOnURL
+	p.Show(w, r, nil, "login", status, page)
+}
