@@ -278,7 +278,7 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 		Lite:        b.lite,
 		Backlog:     backlog.Estimator{Store: b.store, Members: b.members, Filters: b.filters},
 		Locks:       b.locks,
-		Sides:       b.canary.Sides(),
+		Divider:     b.canary.Divider(),
 		SkipRemoved: b.tier.Compactor.SkipRemoved,
 		Readers:     b.readers,
 	}
@@ -296,7 +296,7 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 		Pops:        b.view.Pops,
 		Unordered:   b.pop.Unordered,
 		RateLimited: b.rates.Limits,
-		OtherSides:  b.view.OtherSides,
+		OtherGroups: b.view.OtherGroups,
 		CheckFilter: b.newReadFilters().Check,
 	}
 	hidden := groupcheck.NewHiddenQueues(tables, b.log)

@@ -99,7 +99,7 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 		},
 		offsets: &clients.OffsetHandler{
 			Starter: b.newQueues,
-			Sides:   b.canary.Sides(),
+			Divider: b.canary.Divider(),
 			Config:  b.cfg,
 			Tier:    b.tier,
 			Topics:  b.topics,

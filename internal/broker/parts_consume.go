@@ -63,7 +63,7 @@ func (b *Broker) hasProgress(name string) bool {
 	if protocol.IsMemberGroup(name) {
 		return b.broadcasts != nil && b.broadcasts.Label(name) != ""
 	}
-	return b.groups.Exists(name) || (b.canary != nil && b.canary.Sides().IsLane(name))
+	return b.groups.Exists(name) || (b.canary != nil && b.canary.Divider().IsLane(name))
 }
 
 // openCanary opens the service for consumer lanes.
@@ -149,7 +149,7 @@ func (b *Broker) newReader() *consume.Reader {
 		Stats:        b.stats,
 		Rates:        b.rates,
 		Broadcast:    b.broadcast,
-		Sides:        b.canary.Sides(),
+		Divider:      b.canary.Divider(),
 		KeepStart:    b.state.KeepStart,
 	})
 }
@@ -261,7 +261,7 @@ func checkAttributeFormats(format *dataformat.Gate, c *group.Config) error {
 func (b *Broker) connectReaders(context.Context, *Deps) error {
 	b.readers.Connect(readers.Parts{
 		Subgroups:  b.subgroups,
-		Sides:      b.canary.Sides(),
+		Divider:    b.canary.Divider(),
 		Broadcasts: b.broadcasts,
 		LiteGroups: b.lite.Groups,
 	})

@@ -28,7 +28,7 @@ func (b *Broker) openPop(_ context.Context, d *Deps) error {
 	traces := b.newPopTraces()
 	s, err := pop.Open(pop.Deps{
 		Logger: b.log, FS: d.FS, Root: b.cfg.Load().Store.Root, Topics: b.topics, Groups: b.groups, Members: b.members, Offsets: b.offsets, Store: b.store,
-		Retries: b.retries, Log: popLog{b.state, b.format}, Refusal: b.refusal, Rates: b.rates, Sides: b.canary.Sides(),
+		Retries: b.retries, Log: popLog{b.state, b.format}, Refusal: b.refusal, Rates: b.rates, Divider: b.canary.Divider(),
 		StartOffset:   b.newQueues.StartOffset,
 		Broadcast:     b.broadcasts,
 		StoresHolders: func() bool { return b.format.Require(dataformat.V5) == nil },

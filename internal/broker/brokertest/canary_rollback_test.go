@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Consumer lanes whose members fail, or whose sides do not read the same topics in the same way.
+// Consumer lanes whose members fail, or whose groups do not read the same topics in the same way.
 
 package brokertest
 
@@ -21,7 +21,7 @@ func (f *family) rollBack() {
 	f.define(map[string]string{"-lane.filter": "", "+lane.percent": "0"})
 }
 
-// joins connects a member of one side that subscribes to the family's topic, and returns the function that ends it.
+// joins connects a member of one group that subscribes to the family's topic, and returns the function that ends it.
 func (f *family) joins(p *popper, model protocol.MessageModel) (leave func()) {
 	f.Helper()
 	c := f.dial(nil)
@@ -263,7 +263,7 @@ func TestLaneRulesAreDeletedWithTheOffsetsOfTheBase(t *testing.T) {
 				f.pulls(f.base, protocol.RetryTopic(base), "")
 				f.deleteLane()
 				time.Sleep(3 * time.Second)
-				if f.Probe().Canary.Sides().IsLane(f.lane.groupName) == row.retired {
+				if f.Probe().Canary.Divider().IsLane(f.lane.groupName) == row.retired {
 					t.Fatalf("the lane is not in the state %q", row.name)
 				}
 				f.success(protocol.DeleteSubscriptionGroup, ext{"groupName": base, "cleanOffset": row.cleanOffset})

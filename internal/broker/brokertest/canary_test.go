@@ -137,7 +137,7 @@ func TestLaneDividesPulledMessages(t *testing.T) {
 	})
 }
 
-func TestGroupCheckCountsEachMessageAtItsSide(t *testing.T) {
+func TestGroupCheckCountsEachMessageAtItsGroup(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		f := start(t, func(c *broker.Config) {
 			c.Groups.Check = brokerconfig.CheckConfig{Every: time.Second, Unconsumed: 3 * time.Second, Stuck: 3 * time.Second}

@@ -89,7 +89,7 @@ type attempt struct {
 	read        store.ReadRequest
 	rateLimited bool          // true if the consumer group has a rate limit
 	pause       time.Duration // how long the pull must wait, for example because of the rate limit, or 0
-	// inCanary is true if the consumer's group is on either side of a canary release. For example, if the group
+	// inCanary is true if the consumer's group takes part in a canary release. For example, if the group
 	// "billing-canary" takes 5 percent of the messages of "billing", it is true for both. See package canary.
 	inCanary bool
 	// wasRead is true if this attempt has read the queue. It is false if the result was set without a read.
@@ -256,7 +256,7 @@ func (h *Reader) find(p *attempt) (slow bool, err error) {
 	}
 	p.read.Memory = &p.memory
 	var waits bool
-	p.body, p.result, waits = h.d.Sides.Read(h.d.Store, p.body[:0], p.group, &p.read)
+	p.body, p.result, waits = h.d.Divider.Read(h.d.Store, p.body[:0], p.group, &p.read)
 	p.wasRead = true
 	if waits {
 		p.pause = split.Pause

@@ -73,7 +73,7 @@ func (h *Reader) admit(p *attempt) (refusal *pullRefusal) {
 	if !p.filter.MatchesAll() {
 		p.read.Filter = &p.filter
 	}
-	h.admitSide(p)
+	h.admitFamily(p)
 	if p.topic.IsRetry() && retry.IsRecorded(p.topic) {
 		// Two groups can share a retry topic: %RETRY%a_b holds the retries of group "a_b", and also the POP retries of
 		// group "a" in topic "b". Let each of the two see only its own messages. Any other group, such as that of a

@@ -28,12 +28,12 @@ func (h *Reader) checkLaneMember(p *attempt) *pullRefusal {
 		name)
 }
 
-// admitSide prepares the read of a group that has lanes, or is a lane.
-func (h *Reader) admitSide(p *attempt) {
+// admitFamily prepares the read of a group that has lanes, or is a lane.
+func (h *Reader) admitFamily(p *attempt) {
 	if !h.isPaused(p) {
-		h.d.Sides.Asked(p.group, p.topic.TopicName)
+		h.d.Divider.Asked(p.group, p.topic.TopicName)
 	}
-	family, lane := h.d.Sides.Of(p.group.GroupName)
+	family, lane := h.d.Divider.Of(p.group.GroupName)
 	p.inCanary = family != nil
 	if p.inCanary && lane == nil && p.topic.IsRetry() && protocol.GroupOfRetryTopic(p.topic.TopicName) == family.Base {
 		p.read.Filter = &returnedFilter{reader: h, group: family.Base, next: p.read.Filter}

@@ -55,7 +55,7 @@ type Peer interface {
 	Backlogged() bool
 }
 
-// Deps holds the dependencies of a Reader. All fields except Refusal and Sides are required.
+// Deps holds the dependencies of a Reader. All fields except Refusal and Divider are required.
 type Deps struct {
 	Settings     func() *Settings // returns the current settings, which are never modified
 	Role         Role
@@ -69,7 +69,7 @@ type Deps struct {
 	Stats        *stats.Set
 	Rates        *grouprate.Limiter
 	Broadcast    *offset.Broadcast
-	Sides        *split.Sides
+	Divider      *split.Divider
 	// KeepStart is called on a slave when a group has pulled at offset 0 of a topic that was deleted and re-created.
 	KeepStart func(topic, group []byte, queueID int32)
 	// Refusal, if set, returns the reason why the broker serves no pulls now, or nil if it serves them.

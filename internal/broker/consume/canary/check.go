@@ -188,8 +188,8 @@ func (s *Service) CheckDeletion(name string) error {
 	return nil
 }
 
-// checkQuiet returns an obstacle if a lane is likely to get a message that it would have to keep, between the check of
-// its deletion and its cut-over.
+// checkQuiet returns a blockedError if a lane is likely to get a message that it would have to keep, between the check
+// of its deletion and its cut-over.
 func (s *Service) checkQuiet(e *entry) error {
 	p := e.last()
 	for _, topic := range s.topicsToFinish(e) {
@@ -199,7 +199,7 @@ func (s *Service) checkQuiet(e *entry) error {
 		// In an orderly family, one such message would stop its queue.
 		risky := s.requests.skippedWithin(e.base(), topic, busyFor) || (e.Orderly && s.wants(e.base(), topic))
 		if reason := s.whyNoCopy(e, topic); risky && reason != "" {
-			return obstaclef("lane %s still takes messages of topic %s, which could not go to the base, because %s",
+			return blockedf("lane %s still takes messages of topic %s, which could not go to the base, because %s",
 				e.name(), topic, reason)
 		}
 	}
@@ -209,7 +209,7 @@ func (s *Service) checkQuiet(e *entry) error {
 // Status returns the state of the lanes of a group, or of the group itself if it is a lane. It may read the disk.
 func (s *Service) Status(name string) (list []protocol.LaneStatus) {
 	v := s.view()
-	names := append(s.definedLanes(name), s.sidesOf(name)...)
+	names := append(s.definedLanes(name), s.groupsOf(name)...)
 	slices.Sort(names)
 	for _, lane := range slices.Compact(names) {
 		g := s.d.Groups.Get(lane)

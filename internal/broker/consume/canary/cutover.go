@@ -27,7 +27,7 @@ func (r *reconciler) cutOver(next *entry, change func(at int64) error) error {
 	//  1. The new rule gives a message to a lane, so the base skips the message.
 	//  2. The master fails. The new master has the message, but not the new rule.
 	//  3. The message belongs to the base again, but the base has already moved past it.
-	r.sides.Pause(base)
+	r.divider.Pause(base)
 	before := r.d.Subgroups.Get(next.row.Name)
 	err := change(r.d.Subgroups.LogEnd())
 	if err == nil {
@@ -37,7 +37,7 @@ func (r *reconciler) cutOver(next *entry, change func(at int64) error) error {
 		r.unsaved[next.row.Name] = next // the next master may have the old rules or the new ones
 		return err
 	}
-	r.sides.Resume(base)
+	r.divider.Resume(base)
 	return err
 }
 
@@ -54,7 +54,7 @@ func (r *reconciler) saveAgain() error {
 		return err
 	}
 	for _, row := range rows {
-		r.sides.Resume(row.Base)
+		r.divider.Resume(row.Base)
 	}
 	clear(r.unsaved)
 	return nil
@@ -62,7 +62,7 @@ func (r *reconciler) saveAgain() error {
 
 // create starts a new lane.
 func (r *reconciler) create(name string, d protocol.LaneDefinition) error {
-	if r.sides.Paused(d.Base) {
+	if r.divider.Paused(d.Base) {
 		return nil // saveAgain has failed, and reports the reason
 	}
 	e := &entry{row: subgroup.Subgroup{Name: name, Base: d.Base, Kind: subgroup.Lane}}
@@ -123,19 +123,19 @@ func (r *reconciler) beginPeriod(next *entry, rule split.Rule) error {
 	return errMore
 }
 
-// checkCutOver returns an obstacle if a lane of a family cannot get a new rule now.
+// checkCutOver returns a blockedError if a lane of a family cannot get a new rule now.
 func (s *Service) checkCutOver(base string, orderly bool) error {
 	f := s.Families().ByBase[base]
 	switch {
 	case f == nil:
 		return nil
 	case f.Periods() >= maxPeriods:
-		return obstaclef("group %s and its lanes have not yet read the messages of %d earlier rules: "+
+		return blockedf("group %s and its lanes have not yet read the messages of %d earlier rules: "+
 			"let them catch up, or reset their offsets", base, maxPeriods)
 	case !orderly:
 		return nil
 	case f.Hold != 0:
-		return obstaclef("group %s is orderly, and the messages from before the last change of its lanes are not "+
+		return blockedf("group %s is orderly, and the messages from before the last change of its lanes are not "+
 			"finished: let the group and its lanes catch up, or skip these messages", base)
 	}
 	// A lane that does not read its messages would keep the base waiting at the cut-over.
@@ -146,7 +146,7 @@ func (s *Service) checkCutOver(base string, orderly bool) error {
 			return err
 		}
 		if topic != "" {
-			return obstaclef("group %s is orderly, and no member of its lane %s reads the lane's messages in topic "+
+			return blockedf("group %s is orderly, and no member of its lane %s reads the lane's messages in topic "+
 				"%s: start a member, or roll the lane back with --lane-percent 0", base, e.name(), topic)
 		}
 	}

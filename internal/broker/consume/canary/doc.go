@@ -27,7 +27,8 @@
 // # Handing back
 //
 // Each unfinished message takes the first of three ways that is open to it:
-//  1. The lane cedes it (cede.go), if the base has not passed it. The base gets it at its place in the queue.
+//  1. The lane reassigns it to the base (reassign.go), if the base has not passed it. The base gets it at its place in
+//     the queue.
 //  2. The master copies it to the retry topic of the base (return.go), if there is evidence that the base gets the
 //     copy, and that a late message does no harm (keep.go). For a retry, it copies the stored original (original.go).
 //  3. The lane keeps it, and reports a fault. The master tries the second way again in each round, and a member makes
@@ -36,12 +37,12 @@
 // An Active lane does the same in the topics that its members do not subscribe to. After a fallback, a lane goes on
 // taking the messages of the topics that its base does not read.
 //
-// Ceded spans, exact shares, periods for some topics and inactive lanes that keep messages need data format 7.
+// Reassigned spans, exact shares, periods for some topics and inactive lanes that keep messages need data format 7.
 //
 // # Terms
 //
-//   - A family is a base with all its lanes. Each consumer group in a family is called a side.
-//   - A message is unfinished if the side that gets it has not read it yet, or has not acknowledged it yet.
+//   - A family is a base with all its lanes. The base and the lanes are the groups of the family.
+//   - A message is unfinished if the group that gets it has not read it yet, or has not acknowledged it yet.
 //   - A rule, such as "5 percent", says which messages a lane takes. A new rule applies only to new messages.
 //   - A period is the range of the commit log to which one rule applies. Its bounds are physical offsets, so they are
 //     the same for all queues.

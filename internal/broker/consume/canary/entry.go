@@ -24,7 +24,7 @@ type laneData struct {
 	Lane split.Lane `json:"history"`
 	// Deleted is true if the lane's group was deleted.
 	Deleted bool `json:"deleted,omitempty"`
-	// Orderly is true if a side of the family has ever consumed in order. Such members may be away when it matters.
+	// Orderly is true if a group of the family has ever consumed in order. Such members may be away when it matters.
 	Orderly bool `json:"orderly,omitempty"`
 	// NoRetries is only read by version 1.1, which copies no messages to the base while it is true.
 	NoRetries bool `json:"noRetries,omitempty"`
@@ -122,9 +122,9 @@ func (e *entry) confine(end int64) (changed bool) {
 			changed = true
 		}
 	}
-	ceded := e.Lane.Ceded.Within(-1, end)
-	changed = changed || !maps.EqualFunc(ceded, e.Lane.Ceded, slices.Equal)
-	e.Lane.Ceded = ceded
+	reassigned := e.Lane.Reassigned.Within(-1, end)
+	changed = changed || !maps.EqualFunc(reassigned, e.Lane.Reassigned, slices.Equal)
+	e.Lane.Reassigned = reassigned
 	return changed
 }
 

@@ -3,7 +3,7 @@
 
 package canary
 
-// When a lane may copy the messages that it cannot cede, and when it has to keep them.
+// When a lane may copy the messages that it cannot reassign, and when it has to keep them.
 
 import (
 	"cmp"
@@ -19,17 +19,17 @@ import (
 // pollInterval is the longest time between two requests of a consumer that waits for messages.
 const pollInterval = 35 * time.Second
 
-// kept is the obstacle that a lane has messages which it cannot hand back.
-type kept struct{ obstacle }
+// kept is the blockedError of a lane that has messages which it cannot hand back.
+type kept struct{ blockedError }
 
-func (k kept) Unwrap() error { return k.obstacle }
+func (k kept) Unwrap() error { return k.blockedError }
 
 func isKept(err error) bool {
 	_, ok := errors.AsType[kept](err)
 	return ok
 }
 
-// keeps returns the obstacle that a lane keeps messages of a topic or of a retry topic for a reason.
+// keeps returns the error which says that a lane keeps messages of a topic or of a retry topic for a reason.
 func (s *Service) keeps(e *entry, topic, reason string) error {
 	what := "unread messages"
 	if protocol.IsRetryTopic(topic) {
@@ -41,7 +41,7 @@ func (s *Service) keeps(e *entry, topic, reason string) error {
 		text += fmt.Sprintf(". Before that, run 'goddard group create %s --lane-of %s --lane-percent 0'",
 			e.name(), e.base())
 	}
-	return kept{obstacle(text)}
+	return kept{blockedError(text)}
 }
 
 // whyOrdered returns why a lane's messages of a topic must not be handled after newer messages, or "".
@@ -112,7 +112,8 @@ func (s *Service) consumesNow(base, topic string) bool {
 	return s.requests.askedWithin(base, topic, pollInterval)
 }
 
-// checkReturn returns an obstacle if a lane that stopped now would keep retries, or messages below a physical offset.
+// checkReturn returns a blockedError if a lane that stopped now would keep retries, or messages below a physical
+// offset.
 func (s *Service) checkReturn(e *entry, before int64) error {
 	if !s.d.Groups.Exists(e.base()) {
 		return nil
@@ -123,7 +124,7 @@ func (s *Service) checkReturn(e *entry, before int64) error {
 	return s.checkRetries(e)
 }
 
-// checkPassed returns an obstacle if hasPassed is true in one of the topics for which why returns a reason.
+// checkPassed returns a blockedError if hasPassed is true in one of the topics for which why returns a reason.
 func (s *Service) checkPassed(e *entry, topics []string, before int64, why func(*entry, string) string) error {
 	for _, topic := range topics {
 		reason := why(e, topic)

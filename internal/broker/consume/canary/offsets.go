@@ -36,14 +36,14 @@ func (s *Service) PrepareReset(group, topic string, offsets map[int32]int64) err
 		}
 		if len(spans) > 0 {
 			next := e.clone()
-			next.Lane.Ceded = next.Lane.Ceded.With(topic, spans...)
+			next.Lane.Reassigned = next.Lane.Reassigned.With(topic, spans...)
 			rows = append(rows, next.encode())
 		}
 	}
 	if len(rows) == 0 {
 		return nil
 	}
-	if s.sides.Paused(group) { // saveAgain would overwrite the change
+	if s.divider.Paused(group) { // saveAgain would overwrite the change
 		return protocol.Errorf(protocol.SystemBusy, "a lane of group %s is being changed: try again", group)
 	}
 	if err := s.d.Format.Require(dataformat.V7); err != nil {
@@ -53,7 +53,7 @@ func (s *Service) PrepareReset(group, topic string, offsets map[int32]int64) err
 	return s.d.Subgroups.Put(rows...)
 }
 
-// replayed returns the spans that a lane cedes when its base gets new offsets in a topic.
+// replayed returns the spans that a lane reassigns when its base gets new offsets in a topic.
 func (s *Service) replayed(e *entry, topic string, offsets map[int32]int64) (spans []split.Span, err error) {
 	belowFloor := func(p split.Period) bool { return p.From < e.Lane.Floor && p.AppliesTo(topic) }
 	if !slices.ContainsFunc(e.Lane.Periods, belowFloor) {
@@ -90,18 +90,18 @@ func (s *Service) FormerLanes(base string) (names []string) {
 }
 
 // OffsetsBehind is called before the offsets of source in a topic are cloned to target. It returns the lower offsets
-// that other sides of the source's family have, by queue. A target outside the family must start there, because it
-// takes the place of all sides.
+// that other groups of the source's family have, by queue. A target outside the family must start there, because it
+// takes the place of all groups.
 func (s *Service) OffsetsBehind(source, target, topic string, offsets map[int32]int64) map[int32]int64 {
-	f, _ := s.sides.Of(source)
+	f, _ := s.divider.Of(source)
 	if f == nil || target == f.Base || f.Lanes[target] != nil {
 		return nil
 	}
 	behind := map[int32]int64{}
-	sides := s.sidesOf(f.Base)
+	groups := s.groupsOf(f.Base)
 	for queueID, lowest := range offsets {
-		for _, side := range sides {
-			if next, known := s.d.Offsets.Query(topic, side, queueID); known && next < lowest {
+		for _, groupName := range groups {
+			if next, known := s.d.Offsets.Query(topic, groupName, queueID); known && next < lowest {
 				lowest = next
 				behind[queueID] = next
 			}

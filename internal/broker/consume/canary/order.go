@@ -3,9 +3,9 @@
 
 package canary
 
-// A cut-over can move a key from one side to another. In an orderly family, the new side must not get the next message
-// of that key before the old side has finished the earlier ones. So all sides stop at the cut-over (split.Lane.Hold),
-// and each queue continues as soon as all sides have finished its earlier messages.
+// A cut-over can move a key from one group to another. In an orderly family, the new group must not get the next
+// message of that key before the old group has finished the earlier ones. So all groups stop at the cut-over
+// (split.Lane.Hold), and each queue continues as soon as all groups have finished its earlier messages.
 
 import (
 	"maps"
@@ -17,22 +17,22 @@ import (
 	"github.com/goddard-mq/goddard/internal/store"
 )
 
-// readsInOrder reports whether a lane or another side of its family is declared as orderly, or has members that lock
+// readsInOrder reports whether a lane or another group of its family is declared as orderly, or has members that lock
 // queues or pop in order.
 func (s *Service) readsInOrder(base, lane string) bool {
-	for _, side := range append(s.sidesOf(base), lane) {
-		g := s.d.Groups.Get(side)
-		e := s.view().lanes[side]
+	for _, groupName := range append(s.groupsOf(base), lane) {
+		g := s.d.Groups.Get(groupName)
+		e := s.view().lanes[groupName]
 		known := (g != nil && g.ConsumeMessageOrderly) || (e != nil && e.Orderly)
-		popsInOrder := func(topic string) bool { return s.d.Pop().Ordered(side, topic) }
-		if known || s.d.Locks.Ordered(side, nil, time.Now()) || slices.ContainsFunc(s.topicsOf(side), popsInOrder) {
+		popsInOrder := func(topic string) bool { return s.d.Pop().Ordered(groupName, topic) }
+		if known || s.d.Locks.Ordered(groupName, nil, time.Now()) || slices.ContainsFunc(s.topicsOf(groupName), popsInOrder) {
 			return true
 		}
 	}
 	return false
 }
 
-// releaseHold lets the queues of a family continue in which all sides have reached the Hold. When that is true for all
+// releaseHold lets the queues of a family continue in which all groups have reached the Hold. When that is true for all
 // queues, it removes the Hold. It reports whether a queue still waits, which may be at the next Hold.
 func (r *reconciler) releaseHold(base string) (holds bool, err error) {
 	hold := r.Families().ByBase[base].Hold
@@ -43,7 +43,7 @@ func (r *reconciler) releaseHold(base string) (holds bool, err error) {
 		return true, nil
 	}
 	passed := split.Passed{Hold: hold, Queues: map[store.QueueName]bool{}}
-	if old := r.sides.Passed(base); old.Hold == hold {
+	if old := r.divider.Passed(base); old.Hold == hold {
 		maps.Copy(passed.Queues, old.Queues)
 	}
 	before := len(passed.Queues)
@@ -63,7 +63,7 @@ func (r *reconciler) releaseHold(base string) (holds bool, err error) {
 		}
 	}
 	if len(passed.Queues) > before {
-		r.sides.SetPassed(base, passed)
+		r.divider.SetPassed(base, passed)
 	}
 	if holds {
 		return true, nil
@@ -72,7 +72,7 @@ func (r *reconciler) releaseHold(base string) (holds bool, err error) {
 	return r.Families().ByBase[base].Hold != 0, err
 }
 
-// readersByTopic returns the sides that have to finish their messages in each topic of a family. The base is left out
+// readersByTopic returns the groups that have to finish their messages in each topic of a family. The base is left out
 // of the topics that it does not consume.
 func (s *Service) readersByTopic(base string) map[string][]string {
 	readers := map[string][]string{}
@@ -89,9 +89,9 @@ func (s *Service) readersByTopic(base string) map[string][]string {
 	return readers
 }
 
-func (s *Service) anyUnread(sides []string, q store.QueueName, before int64) (bool, error) {
-	for _, side := range sides {
-		if unread, err := s.hasUnread(side, q, before); unread || err != nil {
+func (s *Service) anyUnread(groups []string, q store.QueueName, before int64) (bool, error) {
+	for _, groupName := range groups {
+		if unread, err := s.hasUnread(groupName, q, before); unread || err != nil {
 			return unread, err
 		}
 	}
@@ -111,7 +111,7 @@ func (r *reconciler) removeHold(base string, hold int64) error {
 	if err := r.d.Subgroups.Put(rows...); err != nil {
 		return err
 	}
-	r.sides.SetPassed(base, split.Passed{})
+	r.divider.SetPassed(base, split.Passed{})
 	r.scans.forget(base)
 	return nil
 }

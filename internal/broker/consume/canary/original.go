@@ -28,8 +28,8 @@ const (
 	maxSameID = 8
 )
 
-// originalForBase returns the message that the base gets for a retry of a lane, or an obstacle if the lane has to keep
-// the retry.
+// originalForBase returns the message that the base gets for a retry of a lane, or a blockedError if the lane has to
+// keep the retry.
 func (s *Service) originalForBase(e *entry, m *message.Record) (*message.Record, error) {
 	stored := string(m.Topic)
 	topic, mark := protocol.SplitPopRetryTopic(e.name(), stored)

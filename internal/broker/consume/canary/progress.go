@@ -3,7 +3,7 @@
 
 package canary
 
-// What the sides of a family have read.
+// What the groups of a family have read.
 
 import (
 	"fmt"
@@ -19,8 +19,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// sidesOf returns the names of a base and of its lanes.
-func (s *Service) sidesOf(base string) []string {
+// groupsOf returns the names of a base and of its lanes.
+func (s *Service) groupsOf(base string) []string {
 	names := []string{base}
 	for _, e := range s.view().lanesOf(base) {
 		names = append(names, e.name())
@@ -53,10 +53,10 @@ func (s *Service) queuesOf(topics []string) (queues []store.QueueName) {
 	return queues
 }
 
-// nextOffset returns the first offset in a queue that a side may not have finished. lane is nil for the base.
-func (s *Service) nextOffset(side string, lane *split.Lane, q store.QueueName) (int64, error) {
+// nextOffset returns the first offset in a queue that a group may not have finished. lane is nil for the base.
+func (s *Service) nextOffset(groupName string, lane *split.Lane, q store.QueueName) (int64, error) {
 	first, _ := s.d.Store.QueueRange(q.Topic, q.QueueID)
-	next, committed := s.d.Offsets.Query(q.Topic, side, q.QueueID)
+	next, committed := s.d.Offsets.Query(q.Topic, groupName, q.QueueID)
 	if !committed && lane != nil {
 		return s.StartOffset(lane, q.Topic, q.QueueID)
 	}
@@ -64,9 +64,9 @@ func (s *Service) nextOffset(side string, lane *split.Lane, q store.QueueName) (
 }
 
 // unreadTopic returns the first of some topics for which hasUnread is true in a queue, or "".
-func (s *Service) unreadTopic(side string, topics []string, before int64) (string, error) {
+func (s *Service) unreadTopic(groupName string, topics []string, before int64) (string, error) {
 	for _, q := range s.queuesOf(topics) {
-		unread, err := s.hasUnread(side, q, before)
+		unread, err := s.hasUnread(groupName, q, before)
 		if err != nil || unread {
 			return q.Topic, err
 		}
@@ -77,24 +77,24 @@ func (s *Service) unreadTopic(side string, topics []string, before int64) (strin
 // maxScanReads limits the reads of one call of hasUnread. Each read passes over some hundred messages.
 const maxScanReads = 64
 
-// hasUnread reports whether a side has an unfinished message below a physical offset in a queue. It also returns true
+// hasUnread reports whether a group has an unfinished message below a physical offset in a queue. It also returns true
 // if it has not found out within maxScanReads. The next call then continues the search.
-func (s *Service) hasUnread(side string, q store.QueueName, before int64) (bool, error) {
-	return s.hasUnreadBelow(side, q, before, math.MaxInt64)
+func (s *Service) hasUnread(groupName string, q store.QueueName, before int64) (bool, error) {
+	return s.hasUnreadBelow(groupName, q, before, math.MaxInt64)
 }
 
 // hasUnreadBelow is hasUnread for the messages below the queue offset end.
-func (s *Service) hasUnreadBelow(side string, q store.QueueName, before, end int64) (bool, error) {
-	f, lane := s.sides.Of(side)
+func (s *Service) hasUnreadBelow(groupName string, q store.QueueName, before, end int64) (bool, error) {
+	f, lane := s.divider.Of(groupName)
 	t := s.d.Topics.Get(q.Topic)
 	if f == nil || t == nil {
 		return false, nil
 	}
-	from, err := s.nextOffset(side, lane, q)
+	from, err := s.nextOffset(groupName, lane, q)
 	if err != nil {
 		return false, err
 	}
-	key := scanKey{side: side, queue: q}
+	key := scanKey{groupName: groupName, queue: q}
 	searched := s.scans.continueAt(key, t.Since, from)
 	defer func() { s.scans.put(key, searched) }()
 	request := store.ReadRequest{
@@ -130,7 +130,7 @@ func (s *Service) hasUnreadBelow(side string, q store.QueueName, before, end int
 	return true, nil
 }
 
-// firstOf selects the messages of a side, and all messages from a physical offset on, at which a search ends.
+// firstOf selects the messages of a group, and all messages from a physical offset on, at which a search ends.
 type firstOf struct {
 	store.RecordFilter
 	before int64
@@ -140,7 +140,7 @@ func (f *firstOf) MatchRecord(r *message.Record) bool {
 	return split.Position(r) >= f.before || f.RecordFilter.MatchRecord(r)
 }
 
-// scans remembers the parts of queues in which hasUnread has found no message of a side. The offset of a lane without
+// scans remembers the parts of queues in which hasUnread has found no message of a group. The offset of a lane without
 // members does not move, and each search would otherwise pass over the same messages of the base.
 type scans struct {
 	mu    vsync.Mutex
@@ -148,11 +148,11 @@ type scans struct {
 }
 
 type scanKey struct {
-	side  string
-	queue store.QueueName
+	groupName string
+	queue     store.QueueName
 }
 
-// scanned is a range [from, to) of queue offsets that has no message of a side.
+// scanned is a range [from, to) of queue offsets that has no message of a group.
 type scanned struct {
 	topicSince int64 // topic.Config.Since, which tells a re-created topic from the deleted one
 	from, to   int64
@@ -178,14 +178,14 @@ func (s *scans) put(key scanKey, r scanned) {
 	s.known[key] = r
 }
 
-// forget removes the ranges of a side.
-func (s *scans) forget(side string) {
+// forget removes the ranges of a group.
+func (s *scans) forget(groupName string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	maps.DeleteFunc(s.known, func(key scanKey, _ scanned) bool { return key.side == side })
+	maps.DeleteFunc(s.known, func(key scanKey, _ scanned) bool { return key.groupName == groupName })
 }
 
-// checkProgress returns an obstacle if messages of an active lane wait although the lane has members.
+// checkProgress returns a blockedError if messages of an active lane wait although the lane has members.
 func (s *Service) checkProgress(e *entry) error {
 	ignored := slices.DeleteFunc(s.topicsOf(e.base()), func(topic string) bool {
 		return !s.ignores(e.name(), topic) || s.ignores(e.base(), topic)
@@ -195,10 +195,10 @@ func (s *Service) checkProgress(e *entry) error {
 	case err != nil:
 		return err
 	case topic != "":
-		return obstaclef("the lane takes messages of topic %s from group %s, but its members do not subscribe to "+
+		return blockedf("the lane takes messages of topic %s from group %s, but its members do not subscribe to "+
 			"that topic: subscribe to it, or delete the lane", topic, e.base())
 	case e.Lane.Hold != 0:
-		return obstaclef("group %s is orderly, so some queues wait until the group and its lanes have finished the "+
+		return blockedf("group %s is orderly, so some queues wait until the group and its lanes have finished the "+
 			"messages from before the last change: let them catch up, or skip these messages", e.base())
 	}
 	return nil

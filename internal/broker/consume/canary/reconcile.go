@@ -24,7 +24,7 @@ import (
 const (
 	// roundPause is the time between two rounds while there are lanes.
 	roundPause = time.Second
-	// holdPause replaces roundPause while a queue waits for another side, or for the end of its leases.
+	// holdPause replaces roundPause while a queue waits for another group, or for the end of its leases.
 	holdPause = 100 * time.Millisecond
 	// retiredPause replaces roundPause while all lanes are retired.
 	retiredPause = time.Minute
@@ -32,15 +32,15 @@ const (
 	presentFor = 2 * time.Second
 )
 
-// obstacle is the reason why a change of a lane has to wait for consumers or for an operator.
-type obstacle string
+// blockedError is the reason why a change of a lane has to wait for consumers or for an operator.
+type blockedError string
 
-func (o obstacle) Error() string { return string(o) }
+func (o blockedError) Error() string { return string(o) }
 
-func obstaclef(format string, args ...any) error { return obstacle(fmt.Sprintf(format, args...)) }
+func blockedf(format string, args ...any) error { return blockedError(fmt.Sprintf(format, args...)) }
 
-func isObstacle(err error) bool {
-	_, ok := errors.AsType[obstacle](err)
+func isBlocked(err error) bool {
+	_, ok := errors.AsType[blockedError](err)
 	return ok
 }
 
@@ -67,7 +67,7 @@ func (s *Service) run(ctx context.Context) error {
 		ignoredSince: map[string]map[string]time.Time{},
 	}
 	r.start()
-	defer s.sides.SetOpen(false)
+	defer s.divider.SetOpen(false)
 	var fault faultlog.Fault
 	for ctx.Err() == nil {
 		pause, err := r.round(ctx)
@@ -89,7 +89,7 @@ func (r *reconciler) start() {
 		}
 		// A copy of the table can be newer than the log of a new master, and a restore can leave out the log.
 		if next := e.clone(); next.confine(r.logEndAtLead.Load()) {
-			r.sides.Pause(e.base())
+			r.divider.Pause(e.base())
 			r.unsaved[e.row.Name] = next
 		}
 	}
@@ -99,7 +99,7 @@ func (r *reconciler) start() {
 			r.watch(g.GroupName, false)
 		}
 	}
-	r.sides.SetOpen(true)
+	r.divider.SetOpen(true)
 }
 
 // round takes the next step of each lane and family, and returns the time until the next round.
@@ -125,13 +125,13 @@ func (r *reconciler) round(ctx context.Context) (pause time.Duration, err error)
 		r.note(name, g, err)
 		if errors.Is(err, errInFlight) {
 			pause = min(pause, holdPause)
-		} else if err != nil && !isObstacle(err) {
+		} else if err != nil && !isBlocked(err) {
 			errs = append(errs, fmt.Errorf("lane %s: %w", name, err))
 		}
 	}
 	for _, base := range slices.Sorted(maps.Keys(r.Families().ByBase)) {
 		pause = min(pause, retiredPause)
-		if r.sides.Paused(base) {
+		if r.divider.Paused(base) {
 			pause = min(pause, roundPause)
 			continue
 		}
@@ -174,7 +174,7 @@ func (r *reconciler) step(ctx context.Context, name string, g *group.Config) err
 		return nil
 	case e == nil:
 		return r.create(name, g.Lane())
-	case r.sides.Paused(e.base()):
+	case r.divider.Paused(e.base()):
 		return nil // saveAgain has failed, and reports the reason
 	case g.LaneOf() != e.base():
 		return r.stepDeleted(ctx, e)
@@ -219,7 +219,7 @@ func (r *reconciler) stepActive(ctx context.Context, e *entry, d protocol.LaneDe
 	} else {
 		waiting = r.leaveIgnoredTopics(ctx, e, d.Fallback)
 	}
-	if waiting != nil && !isObstacle(waiting) {
+	if waiting != nil && !isBlocked(waiting) {
 		return waiting
 	}
 	now, wanted := e.last(), r.periodFor(e, rule)

@@ -3,7 +3,7 @@
 
 package canary
 
-// What the requests of consumers show about the sides of a family. Nothing here is stored.
+// What the requests of consumers show about the groups of a family. Nothing here is stored.
 
 import (
 	"maps"
@@ -15,13 +15,13 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// requests records the pulls and pops of all sides.
+// requests records the pulls and pops of all groups.
 type requests struct {
-	mu     vsync.Mutex
-	bySide map[string]map[string]*topicRequests // the second key is the topic
+	mu      vsync.Mutex
+	byGroup map[string]map[string]*topicRequests // the second key is the topic
 }
 
-// topicRequests is what one side has done in one topic.
+// topicRequests is what one group has done in one topic.
 type topicRequests struct {
 	askedAt time.Time
 	// skippedAt is when a base has last passed over a message of a lane.
@@ -30,11 +30,11 @@ type topicRequests struct {
 	skipped map[int32]int64
 }
 
-// Asked records that a member of a side has asked for the messages of a topic (split.Source).
-func (s *Service) Asked(side, topic string) {
-	s.sawMember(side)
+// Asked records that a member of a group has asked for the messages of a topic (split.Source).
+func (s *Service) Asked(groupName, topic string) {
+	s.sawMember(groupName)
 	if !protocol.IsLMQ(topic) {
-		s.requests.record(side, topic, func(t *topicRequests) { t.askedAt = time.Now() })
+		s.requests.record(groupName, topic, func(t *topicRequests) { t.askedAt = time.Now() })
 	}
 }
 
@@ -46,26 +46,26 @@ func (s *Service) Skipped(base string, q store.QueueName, before int64) {
 	})
 }
 
-func (r *requests) record(side, topic string, change func(*topicRequests)) {
+func (r *requests) record(groupName, topic string, change func(*topicRequests)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.bySide == nil {
-		r.bySide = map[string]map[string]*topicRequests{}
+	if r.byGroup == nil {
+		r.byGroup = map[string]map[string]*topicRequests{}
 	}
-	if r.bySide[side] == nil {
-		r.bySide[side] = map[string]*topicRequests{}
+	if r.byGroup[groupName] == nil {
+		r.byGroup[groupName] = map[string]*topicRequests{}
 	}
-	if r.bySide[side][topic] == nil {
-		r.bySide[side][topic] = &topicRequests{skipped: map[int32]int64{}}
+	if r.byGroup[groupName][topic] == nil {
+		r.byGroup[groupName][topic] = &topicRequests{skipped: map[int32]int64{}}
 	}
-	change(r.bySide[side][topic])
+	change(r.byGroup[groupName][topic])
 }
 
-// askedWithin reports whether a side has asked for a topic within the last d.
-func (r *requests) askedWithin(side, topic string, d time.Duration) bool {
+// askedWithin reports whether a group has asked for a topic within the last d.
+func (r *requests) askedWithin(groupName, topic string, d time.Duration) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	t := r.bySide[side][topic]
+	t := r.byGroup[groupName][topic]
 	return t != nil && time.Since(t.askedAt) < d
 }
 
@@ -73,7 +73,7 @@ func (r *requests) askedWithin(side, topic string, d time.Duration) bool {
 func (r *requests) skippedWithin(base, topic string, d time.Duration) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	t := r.bySide[base][topic]
+	t := r.byGroup[base][topic]
 	return t != nil && time.Since(t.skippedAt) < d
 }
 
@@ -81,36 +81,36 @@ func (r *requests) skippedWithin(base, topic string, d time.Duration) bool {
 func (r *requests) skippedBelow(base string, q store.QueueName) int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if t := r.bySide[base][q.Topic]; t != nil {
+	if t := r.byGroup[base][q.Topic]; t != nil {
 		return t.skipped[q.QueueID]
 	}
 	return 0
 }
 
-// has reports whether a side has asked for a topic.
-func (r *requests) has(side, topic string) bool {
+// has reports whether a group has asked for a topic.
+func (r *requests) has(groupName, topic string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.bySide[side][topic] != nil
+	return r.byGroup[groupName][topic] != nil
 }
 
-// topicsOf returns the topics for which a side has asked.
-func (r *requests) topicsOf(side string) []string {
+// topicsOf returns the topics for which a group has asked.
+func (r *requests) topicsOf(groupName string) []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return slices.Collect(maps.Keys(r.bySide[side]))
+	return slices.Collect(maps.Keys(r.byGroup[groupName]))
 }
 
-// forgetOldRequests removes the records of deleted topics, and of groups that are no sides any more. The caller holds
+// forgetOldRequests removes the records of deleted topics, and of groups that have left their family. The caller holds
 // Service.changing, so no family begins meanwhile.
 func (s *Service) forgetOldRequests() {
 	families := s.Families()
 	s.requests.mu.Lock()
 	defer s.requests.mu.Unlock()
-	for side, topics := range s.requests.bySide {
+	for groupName, topics := range s.requests.byGroup {
 		maps.DeleteFunc(topics, func(topic string, _ *topicRequests) bool { return !s.d.Topics.Exists(topic) })
-		if f, _ := families.Of(side); f == nil {
-			delete(s.requests.bySide, side)
+		if f, _ := families.Of(groupName); f == nil {
+			delete(s.requests.byGroup, groupName)
 		}
 	}
 }

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// keptPeriods is how many periods a family keeps although all sides have read their messages. With them, each side
+	// keptPeriods is how many periods a family keeps although all groups have read their messages. With them, each group
 	// gets the same messages again after an offset reset.
 	keptPeriods = 32
 	// maxPeriods is the number of periods at which the lanes of a family get no new rules.
@@ -55,7 +55,7 @@ func (r *reconciler) retire(e *entry) error {
 	return nil
 }
 
-// dropOldPeriods removes the periods of a family that no side needs. A period stays while the log has its messages,
+// dropOldPeriods removes the periods of a family that no group needs. A period stays while the log has its messages,
 // unless the family has more than keptPeriods.
 func (r *reconciler) dropOldPeriods(base string) error {
 	for {
@@ -74,7 +74,7 @@ func (r *reconciler) dropOldPeriods(base string) error {
 		}
 		next := e.clone()
 		next.Lane.Periods = next.Lane.Periods[1:]
-		next.Lane.Ceded = next.Lane.Ceded.Within(oldest.To, math.MaxInt64)
+		next.Lane.Reassigned = next.Lane.Reassigned.Within(oldest.To, math.MaxInt64)
 		if next.Lane.Retired && len(next.Lane.Periods) == 0 {
 			err = r.d.Subgroups.Replace(next.row.Name)
 		} else {
@@ -122,21 +122,21 @@ func (r *reconciler) oldestEnded(base string) (oldest *entry) {
 	return oldest
 }
 
-// needsPeriod reports whether a side of a family has not yet passed the end of a period in some queue. Old offsets
-// in a topic to which a side no longer subscribes do not count, unless a lane keeps messages from the base there.
+// needsPeriod reports whether a group of a family has not yet passed the end of a period in some queue. Old offsets
+// in a topic to which a group no longer subscribes do not count, unless a lane keeps messages from the base there.
 func (r *reconciler) needsPeriod(base string, p split.Period) (bool, error) {
 	ofBase := slices.DeleteFunc(r.topicsOf(base), func(topic string) bool { return r.ignores(base, topic) })
-	for _, side := range r.sidesOf(base) {
-		_, lane := r.sides.Of(side)
+	for _, groupName := range r.groupsOf(base) {
+		_, lane := r.divider.Of(groupName)
 		if lane != nil && lane.Floor >= p.To {
 			continue
 		}
-		topics := slices.DeleteFunc(r.topicsOf(side), func(topic string) bool {
-			return r.ignores(side, topic) && !slices.Contains(ofBase, topic)
+		topics := slices.DeleteFunc(r.topicsOf(groupName), func(topic string) bool {
+			return r.ignores(groupName, topic) && !slices.Contains(ofBase, topic)
 		})
 		topics = slices.DeleteFunc(topics, func(topic string) bool { return !p.AppliesTo(topic) })
 		for _, q := range r.queuesOf(topics) {
-			next, err := r.nextOffset(side, lane, q)
+			next, err := r.nextOffset(groupName, lane, q)
 			if err != nil {
 				return false, err
 			}

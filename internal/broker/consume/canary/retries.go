@@ -56,7 +56,7 @@ func (s *Service) delayedRetries(lane string, queueID int32, limit int) (found [
 	topic := protocol.RetryTopic(lane)
 	first, end := s.d.Store.QueueRange(protocol.TopicSchedule, queueID)
 	undelivered := max(first, s.d.Delay.Offset(int(queueID)+1))
-	key := scanKey{side: lane, queue: store.QueueName{Topic: protocol.TopicSchedule, QueueID: queueID}}
+	key := scanKey{groupName: lane, queue: store.QueueName{Topic: protocol.TopicSchedule, QueueID: queueID}}
 	searched := s.scans.continueAt(key, 0, undelivered)
 	defer func() { s.scans.put(key, searched) }()
 
@@ -80,7 +80,7 @@ func (s *Service) delayedRetries(lane string, queueID int32, limit int) (found [
 	return found, len(found) > 0 || searched.to < end, nil
 }
 
-// checkRetries returns an obstacle if a lane has a retry that it would have to keep. It examines up to returnBatch
+// checkRetries returns a blockedError if a lane has a retry that it would have to keep. It examines up to returnBatch
 // retries in each queue.
 func (s *Service) checkRetries(e *entry) error {
 	// The delayed retries come first, because they move to the retry topic.

@@ -4,8 +4,8 @@
 package canary
 
 // An inactive lane gets no messages. The master consumes in its place, and copies each unfinished message that the
-// lane has not ceded to the retry topic of the base, unless the lane has to keep it (see keep.go).
-// Pull consumers read that topic, and package pop forwards its messages to POP consumers.
+// lane has not reassigned (see reassign.go) to the retry topic of the base, unless the lane has to keep it (see
+// keep.go). Pull consumers read that topic, and package pop forwards its messages to POP consumers.
 //
 // The offsets of the lane mark what is returned. They are saved after the copies, so a crash loses no message. After a
 // crash between the two steps, the next master finds the copies, and does not store them again.
@@ -198,7 +198,7 @@ func (r *reconciler) copyQueue(e *entry, q store.QueueName, before int64) error 
 
 // readBatch returns the lane's messages of one read in the range [from, end) of a queue, and the next offset.
 func (s *Service) readBatch(e *entry, q store.QueueName, from, end int64) ([]message.Record, int64, error) {
-	f, lane := s.sides.Of(e.name())
+	f, lane := s.divider.Of(e.name())
 	if lane == nil {
 		return nil, end, nil
 	}

@@ -44,7 +44,7 @@ type Deps struct {
 	Retries   *retry.Owners
 	Delay     *delay.Scheduler
 	Timers    *timer.Scheduler
-	// Pop returns the service for POP consumers, which is opened later because it needs Service.Sides.
+	// Pop returns the service for POP consumers, which is opened later because it needs Service.Divider.
 	Pop     func() *pop.Service
 	Compile func(expression string) (*filter.Expr, error)
 	// StoreHost returns the address that is written into stored messages.
@@ -60,7 +60,7 @@ type Deps struct {
 // Service manages the consumer lanes of a broker. Its methods may be called concurrently.
 type Service struct {
 	d        Deps
-	sides    *split.Sides
+	divider  *split.Divider
 	decoded  atomic.Pointer[view]
 	wake     chan struct{} // has an element if a definition may have changed
 	scans    scans
@@ -97,7 +97,7 @@ type watch struct {
 // Open returns a Service, and adds it to the state of the broker. The table of subgroups must have been added before.
 func Open(d Deps) *Service {
 	s := &Service{d: d, wake: make(chan struct{}, 1), watched: map[string]*watch{}}
-	s.sides = split.NewSides(s)
+	s.divider = split.NewDivider(s)
 	d.State.Add(state.Component{
 		Name: protocol.PendingLanes,
 		Lead: func() error {
@@ -112,8 +112,8 @@ func Open(d Deps) *Service {
 	return s
 }
 
-// Sides returns the filter through which consumers read.
-func (s *Service) Sides() *split.Sides { return s.sides }
+// Divider returns the filter through which consumers read.
+func (s *Service) Divider() *split.Divider { return s.divider }
 
 // Families returns the current families (split.Source).
 func (s *Service) Families() *split.Families { return &s.view().families }
@@ -261,14 +261,14 @@ func (s *Service) Settle(ctx context.Context, names ...string) error {
 	return nil
 }
 
-// settled reports whether the definition of a group is in effect. err is the obstacle that the change waits for.
+// settled reports whether the definition of a group is in effect. err is the blockedError that the change waits for.
 func (s *Service) settled(name string) (done bool, err error) {
 	g := s.d.Groups.Get(name)
 	e := s.view().lanes[name]
 	switch {
 	case e == nil:
 		done = g.LaneOf() == ""
-	case s.sides.Paused(e.base()): // the entry is not committed yet
+	case s.divider.Paused(e.base()): // the entry is not committed yet
 	case g.LaneOf() == "":
 		done = e.Deleted
 	case g.LaneOf() == e.base() && !e.Deleted:
@@ -276,7 +276,7 @@ func (s *Service) settled(name string) (done bool, err error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if w := s.watched[name]; !done && w != nil && w.definition == g && isObstacle(w.fault) {
+	if w := s.watched[name]; !done && w != nil && w.definition == g && isBlocked(w.fault) {
 		return false, w.fault
 	}
 	return done, nil

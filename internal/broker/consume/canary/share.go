@@ -14,7 +14,7 @@ import (
 )
 
 // hasExactShares returns split.Lane.Exact for a new lane of a base. A family keeps its calculation while it has lanes,
-// because another calculation would move keys between the sides.
+// because another calculation would move keys between the groups.
 func (s *Service) hasExactShares(base string) (bool, error) {
 	if lanes := s.view().lanesOf(base); len(lanes) > 0 {
 		return lanes[0].Lane.Exact, nil

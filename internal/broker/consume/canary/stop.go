@@ -18,7 +18,7 @@ import (
 // subscribeTime is how long the members of a lane have to subscribe to a topic that the lane has never read.
 const subscribeTime = 5 * time.Second
 
-// giveUp makes a cut-over after which a lane takes no messages of some topics, and cedes what it can there. change
+// giveUp makes a cut-over after which a lane takes no messages of some topics, and reassigns what it can there. change
 // edits the periods of the new entry.
 func (r *reconciler) giveUp(
 	ctx context.Context, e *entry, topics func() []string, change func(next *entry, at int64),
@@ -36,7 +36,7 @@ func (r *reconciler) giveUp(
 		if err := r.checkGiveUp(e, given, at); err != nil {
 			return err
 		}
-		if err := r.cede(e, next, given, at); err != nil {
+		if err := r.reassign(e, next, given, at); err != nil {
 			return err
 		}
 		change(next, at)
@@ -44,8 +44,8 @@ func (r *reconciler) giveUp(
 	})
 }
 
-// checkGiveUp returns an obstacle if a lane must go on taking messages, because newer messages must not overtake those
-// that it would keep.
+// checkGiveUp returns a blockedError if a lane must go on taking messages, because newer messages must not overtake
+// those that it would keep.
 func (s *Service) checkGiveUp(e *entry, topics []string, before int64) error {
 	switch {
 	case !e.Lane.Active() || !s.d.Groups.Exists(e.base()):
@@ -95,12 +95,12 @@ func (s *Service) restOf(e *entry, rule split.Rule) split.Period {
 // fallBack stops a lane that has no member.
 func (r *reconciler) fallBack(ctx context.Context, e *entry, rule split.Rule) error {
 	if !r.d.Groups.Exists(e.base()) {
-		return obstaclef("the lane has no member, and its base group %s does not exist: create the base, or delete "+
+		return blockedf("the lane has no member, and its base group %s does not exist: create the base, or delete "+
 			"the lane", e.base())
 	}
 	rest := r.restOf(e, rule)
 	if len(rest.Topics) > 0 && !r.upgraded() {
-		return obstaclef("the lane has no member, and cannot fall back, because group %s does not read topic %s: "+
+		return blockedf("the lane has no member, and cannot fall back, because group %s does not read topic %s: "+
 			"start a member, or run 'goddard cluster upgrade finish'", e.base(), rest.Topics[0])
 	}
 	return r.stop(ctx, e, false, rest)
@@ -110,7 +110,7 @@ func (r *reconciler) fallBack(ctx context.Context, e *entry, rule split.Rule) er
 // have messages here that newer ones must not overtake. The lane is then rolled back instead.
 func (r *reconciler) stopDeleted(ctx context.Context, e *entry) error {
 	err := r.stop(ctx, e, true, split.Period{})
-	if isObstacle(err) && e.takes() {
+	if isBlocked(err) && e.takes() {
 		return r.beginPeriod(e.clone(), ruleOf(protocol.LaneDefinition{}, e.Orderly))
 	}
 	return err

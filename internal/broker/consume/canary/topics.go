@@ -3,7 +3,7 @@
 
 package canary
 
-// Which topics the sides of a family read. All lists of topics are sorted.
+// Which topics the groups of a family read. All lists of topics are sorted.
 
 import (
 	"maps"
@@ -87,10 +87,10 @@ func (s *Service) baseHasLeft(e *entry, topic string) bool {
 	return len(offsets) > 0
 }
 
-// wants reports whether a member of a side subscribes to a topic, or has just asked for it.
-func (s *Service) wants(side, topic string) bool {
-	members := s.d.Members.Consumers(side)
-	return (members != nil && members.Subscriptions[topic] != nil) || s.requests.askedWithin(side, topic, presentFor)
+// wants reports whether a member of a group subscribes to a topic, or has just asked for it.
+func (s *Service) wants(groupName, topic string) bool {
+	members := s.d.Members.Consumers(groupName)
+	return (members != nil && members.Subscriptions[topic] != nil) || s.requests.askedWithin(groupName, topic, presentFor)
 }
 
 // reads reports whether a lane has a member that may read a topic.
@@ -98,8 +98,8 @@ func (s *Service) reads(lane, topic string) bool {
 	return s.hasMember(lane) && !s.ignores(lane, topic)
 }
 
-// ignores reports whether a side has members with known subscriptions, and none of them wants a topic.
-func (s *Service) ignores(side, topic string) bool {
-	members := s.d.Members.Consumers(side)
-	return members != nil && len(members.Subscriptions) > 0 && !s.wants(side, topic)
+// ignores reports whether a group has members with known subscriptions, and none of them wants a topic.
+func (s *Service) ignores(groupName, topic string) bool {
+	members := s.d.Members.Consumers(groupName)
+	return members != nil && len(members.Subscriptions) > 0 && !s.wants(groupName, topic)
 }

@@ -276,11 +276,11 @@ func (r *release) check(group string) *protocol.GroupCheck {
 	return checks[r.server.Name]
 }
 
-// keeps checks that the lane's status and the faults of both sides name a reason. "" means that nothing is kept.
+// keeps checks that the lane's status and the faults of both groups name a reason. "" means that nothing is kept.
 func (r *release) keeps(reason string) {
 	r.Helper()
-	for _, side := range []string{base, lane} {
-		check := r.check(side)
+	for _, groupName := range []string{base, lane} {
+		check := r.check(groupName)
 		fault := ""
 		for _, f := range check.Faults {
 			if f.Kind == protocol.FaultBlockedLane {
@@ -288,7 +288,7 @@ func (r *release) keeps(reason string) {
 			}
 		}
 		if fault != check.Lanes[0].Keeps || !strings.Contains(fault, reason) || (reason == "" && fault != "") {
-			r.Fatalf("%s has the fault %q and the lanes %+v, want the reason %q", side, fault, check.Lanes, reason)
+			r.Fatalf("%s has the fault %q and the lanes %+v, want the reason %q", groupName, fault, check.Lanes, reason)
 		}
 	}
 }

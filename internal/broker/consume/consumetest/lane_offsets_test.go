@@ -46,7 +46,7 @@ func TestResetLeavesALaneWhatItCanReadAgain(t *testing.T) {
 	})
 }
 
-func TestCloneStartsAtTheSlowestSide(t *testing.T) {
+func TestCloneStartsAtTheSlowestGroup(t *testing.T) {
 	run(t, func(r *release) {
 		r.startLane()
 		r.sends(orders, "c1")

@@ -16,7 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-func TestUnpassedMessagesAreCeded(t *testing.T) {
+func TestUnpassedMessagesAreReassigned(t *testing.T) {
 	run(t, func(r *release) {
 		r.startLane()
 		r.sends(orders, "c1")
@@ -140,7 +140,7 @@ func TestCopyThatCouldExpireFirstWaitsForTheBase(t *testing.T) {
 	}, "reserve.time=8760")
 }
 
-func TestOrderlyLaneCedesWithoutBeingOvertaken(t *testing.T) {
+func TestOrderlyLaneReassignsWithoutBeingOvertaken(t *testing.T) {
 	run(t, func(r *release) {
 		r.orderly = true
 		r.startLane()
@@ -201,7 +201,7 @@ func TestBaseGetsOnlyStoredOriginals(t *testing.T) {
 	})
 }
 
-func TestNothingIsCededBeforeTheUpgradeIsFinished(t *testing.T) {
+func TestNothingIsReassignedBeforeTheUpgradeIsFinished(t *testing.T) {
 	run(t, func(r *release) {
 		r.finishFormat(6)
 		r.startLane()

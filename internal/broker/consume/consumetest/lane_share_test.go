@@ -34,9 +34,9 @@ func (r *release) divide() map[string][]string {
 		r.sends(orders, fmt.Sprint("key", i))
 	}
 	keys := map[string][]string{}
-	for _, side := range []string{base, "x", "y"} {
-		for _, m := range r.consume(side, orders) {
-			keys[side] = append(keys[side], string(m.Body))
+	for _, groupName := range []string{base, "x", "y"} {
+		for _, m := range r.consume(groupName, orders) {
+			keys[groupName] = append(keys[groupName], string(m.Body))
 		}
 	}
 	return keys

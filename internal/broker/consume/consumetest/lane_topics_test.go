@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-func TestRuleAppliesBeforeEitherSideConnects(t *testing.T) {
+func TestRuleAppliesBeforeEitherGroupConnects(t *testing.T) {
 	run(t, func(r *release) {
 		r.define(lane, "lane.of="+base, "lane.filter=kind = 'c'")
 		r.sends(orders, "a c")

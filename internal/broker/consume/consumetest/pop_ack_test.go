@@ -283,14 +283,14 @@ func TestAckWakesThePopThatWaitsForIt(t *testing.T) {
 		"single": ack,
 		"batch":  func(h protocol.ReceiptHandle) *remoting.Command { return batchAck(inBatch(h)) },
 	}
-	for _, obstacle := range []string{"order", "limit"} {
+	for _, heldBy := range []string{"order", "limit"} {
 		for kind, acknowledge := range acks {
-			virtual.Run(t, obstacle+", "+kind, func(t *testing.T) {
+			virtual.Run(t, heldBy+", "+kind, func(t *testing.T) {
 				c := startConsumer(t, "first second", func(cfg *broker.Config) {
-					cfg.Pop.LimitQueue = obstacle == "limit"
+					cfg.Pop.LimitQueue = heldBy == "limit"
 					cfg.Pop.MaxInFlightPerQueue = 1
 				})
-				c.ordered = obstacle == "order"
+				c.ordered = heldBy == "order"
 				first := c.pops("first")
 				poll := c.popHeader()
 				poll.PollTime = 20_000

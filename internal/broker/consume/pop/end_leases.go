@@ -51,5 +51,5 @@ func (s *Service) EndLeases(group, topic string, queueID int32) (idle bool, err 
 // hasGroup reports whether the state of a group is still needed. That is also true for a deleted consumer lane, until
 // its unacknowledged messages have gone to its base.
 func (s *Service) hasGroup(name string) bool {
-	return s.d.Groups.Exists(name) || s.d.Sides.IsLane(name)
+	return s.d.Groups.Exists(name) || s.d.Divider.IsLane(name)
 }

@@ -67,7 +67,7 @@ func (p *popping) due(now int64) []string {
 // forwardRetries forwards the next messages of each group that pops.
 func (e *expirer) forwardRetries() (err error) {
 	for _, group := range e.popping.due(e.d.Now()) {
-		if e.d.Sides.IsLane(group) && !e.d.Sides.IsActive(group) { // package canary returns these retries to the base
+		if e.d.Divider.IsLane(group) && !e.d.Divider.IsActive(group) { // package canary returns these retries to the base
 			continue
 		}
 		t, members := e.d.Topics.Get(protocol.RetryTopic(group)), e.d.Members.Consumers(group)

@@ -79,7 +79,7 @@ func (s *Service) initial(k key, mode int32) int64 {
 	if protocol.IsMemberGroup(k.group) { // the queue was added after startMember
 		return first
 	}
-	if start, isLane, err := s.d.Sides.StartOffset(k.group, k.topic, k.id); isLane {
+	if start, isLane, err := s.d.Divider.StartOffset(k.group, k.topic, k.id); isLane {
 		if err != nil {
 			return first // the lane passes over the messages before its cut-over
 		}

@@ -38,7 +38,7 @@ func (s *Service) position(k key, r *request, c settings) (offset int64, again, 
 
 // hasMessages reports whether a pop would find a message, before filtering.
 func (s *Service) hasMessages(p *poll, c settings) bool {
-	if s.d.Sides.Waits(c.group) {
+	if s.d.Divider.Waits(c.group) {
 		p.pause = split.Pause
 		return false
 	}
@@ -49,9 +49,9 @@ func (s *Service) hasMessages(p *poll, c settings) bool {
 		if s.backlog(from, p.request, c) == 0 {
 			continue
 		}
-		// In a queue that waits for another side, a pop may find nothing. The answer is delayed, so that the client
-		// does not ask again and again without a pause.
-		if !s.d.Sides.Holds(from.group, from.topic, from.id) || (p.heldUntil != 0 && s.d.Now() >= p.heldUntil) {
+		// In a queue that waits for a lane or its base, a pop may find nothing. The answer is delayed, so that the
+		// client does not ask again and again without a pause.
+		if !s.d.Divider.Holds(from.group, from.topic, from.id) || (p.heldUntil != 0 && s.d.Now() >= p.heldUntil) {
 			return true
 		}
 		p.heldUntil = cmp.Or(p.heldUntil, s.d.Now()+split.Pause.Milliseconds())
@@ -98,7 +98,7 @@ func (s *Service) Peek(h *protocol.PeekHeader, from Peer, memory *budget.Reserva
 		if r.limit > 0 && len(records) < maxResponse {
 			var res store.ReadResult
 			had := len(records)
-			records, res, _ = s.d.Sides.Read(s.d.Store, records, c.group, &store.ReadRequest{
+			records, res, _ = s.d.Divider.Read(s.d.Store, records, c.group, &store.ReadRequest{
 				Topic: from.topic, QueueID: from.id, Offset: offset, MaxCount: r.limit, Filter: r.filterFor(from), Inspection: true, Memory: memory,
 			})
 			if res.Status == store.Unreadable && (len(records) == 0 || !errors.Is(res.Err, budget.ErrNoMemory)) {

@@ -54,7 +54,8 @@ type poll struct {
 	notified func(found bool, err error)      // of a notification
 	starts   bool                             // see protocol.NotificationHeader.Start
 
-	// heldUntil is when a notification may report the messages of a queue that waits for another side, in ms, or 0.
+	// heldUntil is when a notification may report the messages of a queue that waits for a lane or its base, in ms, or
+	// 0.
 	heldUntil int64
 
 	// Guarded by polls.mu.

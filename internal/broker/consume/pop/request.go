@@ -228,7 +228,7 @@ func (s *Service) serve(p *poll, kind, expression string) {
 		return
 	}
 	if !p.paused {
-		s.d.Sides.Asked(c.group, p.topic)
+		s.d.Divider.Asked(c.group, p.topic)
 		s.notePop(p.base(), p.deadline)
 	}
 	if p.starts && p.label == "" {

@@ -38,7 +38,7 @@ type Deps struct {
 	Retries *retry.Owners
 	Store   *store.Store
 	Rates   *grouprate.Limiter
-	Sides   *split.Sides // nil if there are no consumer lanes
+	Divider *split.Divider // nil if there are no consumer lanes
 	// StartOffset, if set, returns where an existing group starts in a new queue. It may block.
 	StartOffset func(topic, group string, queue int32) (int64, bool)
 	Broadcast   *broadcast.Service

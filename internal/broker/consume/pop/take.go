@@ -259,7 +259,7 @@ func (s *Service) spareLocked(q *queue) int {
 
 // read reads messages and leases them. It returns the cursor. q.reading is held, so no other pop moves the cursor.
 func (t *taking) read(q *queue, from source) (cursor int64, err error) {
-	if t.d.Sides.Waits(t.settings) { // not even the messages of an ordered queue are delivered again
+	if t.d.Divider.Waits(t.settings) { // not even the messages of an ordered queue are delivered again
 		t.waits = true
 		t.mu.Lock()
 		defer t.mu.Unlock()
@@ -312,7 +312,7 @@ func (t *taking) readFresh(from source, cursor int64, count int) (next int64, er
 	for began := time.Now(); ; {
 		var res store.ReadResult
 		var waits bool
-		t.records, res, waits = t.d.Sides.Read(t.d.Store, t.records[:0], t.settings, &r)
+		t.records, res, waits = t.d.Divider.Read(t.d.Store, t.records[:0], t.settings, &r)
 		t.waits = t.waits || waits
 		t.skipPurgedRetries(from, 0)
 		switch {

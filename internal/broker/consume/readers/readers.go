@@ -36,7 +36,7 @@ type List struct {
 // Parts holds the dependencies that need an open store.
 type Parts struct {
 	Subgroups  *subgroup.Table
-	Sides      *split.Sides
+	Divider    *split.Divider
 	Broadcasts *broadcast.Service
 	LiteGroups func(parent string) []string
 }
@@ -102,7 +102,7 @@ func (l *List) GroupsOf(name string) []string {
 	groups := l.Clients.GroupsOf(name)
 	for _, g := range l.GroupsWithOffsets(name) {
 		groups = append(groups, g)
-		if f, lane := p.Sides.Of(g); f != nil && lane == nil && split.Divides(name) {
+		if f, lane := p.Divider.Of(g); f != nil && lane == nil && split.Divides(name) {
 			groups = append(groups, activeLanes(f)...)
 		}
 	}
@@ -130,7 +130,7 @@ func activeLanes(f *split.Family) (names []string) {
 // of its base, and a broadcasting group those of its members.
 func (l *List) ImpliedTopics(group string) (topics []string) {
 	p := l.parts.Load()
-	if f, lane := p.Sides.Of(group); lane != nil && lane.Active() {
+	if f, lane := p.Divider.Of(group); lane != nil && lane.Active() {
 		return slices.DeleteFunc(l.Offsets.TopicsOf(f.Base), func(name string) bool { return !split.Divides(name) })
 	}
 	for _, part := range p.Subgroups.Of(group) {
@@ -150,7 +150,7 @@ func (l *List) MemberReads(group, topic string) bool {
 func (l *List) DeletedLanes() (names []string) {
 	p := l.parts.Load()
 	for _, part := range p.Subgroups.All() {
-		if p.Sides.IsLane(part.Name) && !l.Groups.Exists(part.Name) {
+		if p.Divider.IsLane(part.Name) && !l.Groups.Exists(part.Name) {
 			names = append(names, part.Name)
 		}
 	}

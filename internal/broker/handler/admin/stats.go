@@ -147,7 +147,7 @@ func tooManyQueues(remedy string) error {
 	return protocol.Errorf(protocol.InvalidParameter, "the answer would show more than %d queues and not fit into a frame: %s", maxQueuesShown, remedy)
 }
 
-// addProgress adds the progress of a group in the queues of a topic to s. For budget, see groupview.View.AtSide.
+// addProgress adds the progress of a group in the queues of a topic to s. For budget, see groupview.View.OwnProgress.
 func (h *StatsHandler) addProgress(
 	ctx context.Context, s *protocol.ConsumeStats, group string, t *topic.Config, queues int32, budget *time.Duration,
 ) {
@@ -162,7 +162,7 @@ func (h *StatsHandler) addProgress(
 		return
 	}
 	for q := range handler.QueueIDs(ctx, queues) {
-		w := h.Progress.AtSide(group, h.Progress.Queue(group, name, q), budget).Wire()
+		w := h.Progress.OwnProgress(group, h.Progress.Queue(group, name, q), budget).Wire()
 		if w.ConsumerOffset > 0 {
 			w.LastTimestamp = max(h.Store.TimeOf(name, q, w.ConsumerOffset-1), 0)
 		}

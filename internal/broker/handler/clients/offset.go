@@ -45,7 +45,7 @@ type OffsetHandler struct {
 	Tier    compact.Tiers
 	State   *state.State
 	Role    *role.Role
-	Sides   *split.Sides
+	Divider *split.Divider
 	Starter *newqueue.Starter
 }
 
@@ -68,13 +68,13 @@ func (h *OffsetHandler) query(x *remoting.Exchange, inline bool) (*remoting.Comm
 		// found", the consumer group would start at the end of the queue and miss messages.
 		return nil, role.ErrFollower
 	}
-	if group := string(req.ConsumerGroup); h.Sides.IsLane(group) {
+	if group := string(req.ConsumerGroup); h.Divider.IsLane(group) {
 		// The group is a consumer lane, which takes some of another group's messages for a canary release (see package
 		// canary). Lanes have their own rules for where to start. StartOffset applies them, and may read from disk.
 		if inline {
 			return nil, router.ErrWouldBlock
 		}
-		start, _, err := h.Sides.StartOffset(group, string(req.Topic), req.QueueID)
+		start, _, err := h.Divider.StartOffset(group, string(req.Topic), req.QueueID)
 		if err != nil {
 			return nil, err
 		}

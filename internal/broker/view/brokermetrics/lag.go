@@ -77,7 +77,7 @@ func (m *lagMetrics) read(out chan<- prometheus.Metric) {
 	name := func(c consumed) [2]string { return [2]string{c.topic, c.group} }
 	pairs := atMostRanked(m.limit, m.consumed(), name, lightGroupsLast)
 	r := &lagReader{lagMetrics: m, now: time.Now(), seen: map[position]int64{},
-		estimator: m.src.View.Backlog, sides: EstimateTime}
+		estimator: m.src.View.Backlog, laneTime: EstimateTime}
 	for _, c := range pairs {
 		l, ok := r.lag(c)
 		if !ok {
@@ -164,8 +164,8 @@ type lagReader struct {
 	// summing is the time spent so far on lite groups. It is counted separately, so that lite groups do not use up the
 	// time for other groups.
 	summing time.Duration
-	// sides is the time that is left for telling the messages of consumer lanes from those of their bases.
-	sides time.Duration
+	// laneTime is the time that is left for telling the messages of consumer lanes from those of their bases.
+	laneTime time.Duration
 }
 
 // lag returns the lag of a group in a topic. ok is false if the topic does not exist.
@@ -195,9 +195,9 @@ func (r *lagReader) lag(c consumed) (l lag, ok bool) {
 	l.matchingKnown = true
 	selecting := r.estimator.Filter(c.group, c.topic)
 	for q := range r.src.View.Queues(c.group, c.topic) {
-		q = r.src.View.AtSide(c.group, q, &r.sides)
-		if q.Unread() == 0 && q.OtherSides+q.OtherSidesPulled > 0 {
-			continue // the messages of other sides must not give the group a latency
+		q = r.src.View.OwnProgress(c.group, q, &r.laneTime)
+		if q.Unread() == 0 && q.OtherGroups+q.OtherGroupsPulled > 0 {
+			continue // the messages of its lanes or its base must not give the group a latency
 		}
 		l.messages += q.Unread()
 		l.ready += q.Ready()
@@ -234,7 +234,7 @@ func (r *lagReader) lightLag(group string) lag {
 
 // hasTime reports whether the scrape may still read store times.
 func (r *lagReader) hasTime() bool {
-	return time.Since(r.now)-r.estimating-r.summing-(EstimateTime-r.sides) < lagTime
+	return time.Since(r.now)-r.estimating-r.summing-(EstimateTime-r.laneTime) < lagTime
 }
 
 // oldest lowers *ms to the store time of the message at a position, if that message exists and is older. If the scrape

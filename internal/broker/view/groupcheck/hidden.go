@@ -144,8 +144,8 @@ func (h *HiddenQueues) waiting(group string, t *topic.Config, id int32) int64 {
 	}
 	q.First, q.End = h.tables.Store.QueueRange(t.TopicName, id)
 	waiting := q.waiting()
-	if h.tables.OtherSides != nil {
-		waiting -= h.tables.OtherSides(group, t.TopicName, id, q.End-waiting, q.End)
+	if h.tables.OtherGroups != nil {
+		waiting -= h.tables.OtherGroups(group, t.TopicName, id, q.End-waiting, q.End)
 	}
 	return waiting
 }

@@ -229,8 +229,8 @@ func (p *pass) checkQueue(g *Group, t *Topic, id int32, since time.Time, faults 
 		return
 	}
 	waiting := q.waiting()
-	if g.OtherSides != nil {
-		waiting -= g.OtherSides(g.Name, t.Name, id, q.End-waiting, q.End)
+	if g.OtherGroups != nil {
+		waiting -= g.OtherGroups(g.Name, t.Name, id, q.End-waiting, q.End)
 	}
 	if waiting <= 0 {
 		return

@@ -33,8 +33,8 @@ type Group struct {
 	RefusedFilters []RefusedFilter
 	// Undelivered reports whether a popped queue has messages that no member has received.
 	Undelivered func(group, topic string, queue int32) bool
-	// OtherSides, if set, is groupview.View.OtherSides.
-	OtherSides func(group, topic string, queue int32, from, end int64) int64
+	// OtherGroups, if set, is groupview.View.OtherGroups.
+	OtherGroups func(group, topic string, queue int32, from, end int64) int64
 	// LockOwner returns the id of the client that has locked a queue, or "".
 	LockOwner func(group, topic string, queue int32) string
 }

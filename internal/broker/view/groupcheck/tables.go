@@ -30,8 +30,8 @@ type Tables struct {
 	// Unordered reports whether a group pops a topic without asking for order; nil: none does.
 	Unordered   func(group, topic string) bool
 	RateLimited func(group string) bool // see Group.RateLimited; nil: no group is
-	// OtherSides is Group.OtherSides. It may be nil.
-	OtherSides func(group, topic string, queue int32, from, end int64) int64
+	// OtherGroups is Group.OtherGroups. It may be nil.
+	OtherGroups func(group, topic string, queue int32, from, end int64) int64
 	// CheckFilter returns why the broker refuses the filter of a subscription, or nil.
 	CheckFilter func(*protocol.SubscriptionData) error
 }
@@ -70,7 +70,7 @@ func (r *reader) read(c *group.Consumers) {
 		LockOwner: g.LockOwner, Undelivered: g.Undelivered, Popped: g.Popped[:0], RateLimited: r.RateLimited != nil && r.RateLimited(c.Group),
 		NoOwners: c.Type == protocol.ConsumePop || c.Model == protocol.Broadcasting, Broadcasts: c.Model == protocol.Broadcasting,
 	}
-	g.OtherSides = r.OtherSides
+	g.OtherGroups = r.OtherGroups
 	settings := r.Groups.Get(c.Group)
 	g.Broadcasts = g.Broadcasts || settings.DeliversToAll()
 	g.NoOwners = g.NoOwners || g.Broadcasts

@@ -3,7 +3,7 @@
 
 package groupview
 
-// Groups with consumer lanes, and lanes: each message counts only for its side. See package split.
+// Groups with consumer lanes, and lanes: each message counts only for the group that gets it. See package split.
 
 import (
 	"context"
@@ -14,10 +14,10 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// OtherSides returns about how many messages in [from, end) of a queue a group does not get, because they belong to
+// OtherGroups returns about how many messages in [from, end) of a queue a group does not get, because they belong to
 // another lane or to the base. For a group that has lanes or is a lane, it may read the disk.
-func (v *View) OtherSides(group, topic string, id int32, from, end int64) int64 {
-	family, lane := v.Sides.Of(group)
+func (v *View) OtherGroups(group, topic string, id int32, from, end int64) int64 {
+	family, lane := v.Divider.Of(group)
 	if family == nil || from >= end || (lane == nil && !split.Divides(topic)) {
 		return 0
 	}
@@ -25,25 +25,25 @@ func (v *View) OtherSides(group, topic string, id int32, from, end int64) int64 
 	return end - from - v.Backlog.CountRecords(gets, topic, id, from, end)
 }
 
-// AtSide returns the progress of a group without the messages of other sides. It may read the disk. budget is the time
-// that is left for such reads, and is reduced. When none is left, all messages count.
-func (v *View) AtSide(group string, q Queue, budget *time.Duration) Queue {
-	if family, _ := v.Sides.Of(group); family == nil || *budget <= 0 {
+// OwnProgress returns the progress of a group without the messages of its lanes or its base. It may read the disk.
+// budget is the time that is left for such reads, and is reduced. When none is left, all messages count.
+func (v *View) OwnProgress(group string, q Queue, budget *time.Duration) Queue {
+	if family, _ := v.Divider.Of(group); family == nil || *budget <= 0 {
 		return q
 	}
 	began := time.Now()
-	q.OtherSides = v.OtherSides(group, q.Topic, q.ID, q.Delivered, q.End)
-	if !q.Popped { // a pop leases no message of another side
-		q.OtherSidesPulled = v.OtherSides(group, q.Topic, q.ID, q.Next, q.Delivered)
+	q.OtherGroups = v.OtherGroups(group, q.Topic, q.ID, q.Delivered, q.End)
+	if !q.Popped { // a pop leases no message of another group
+		q.OtherGroupsPulled = v.OtherGroups(group, q.Topic, q.ID, q.Next, q.Delivered)
 	}
 	*budget -= time.Since(began)
 	return q
 }
 
-// messageOfOtherSide returns the state of a message that belongs to another side, or nil if it belongs to the group. A
-// message that a lane has returned belongs to the base.
-func (v *View) messageOfOtherSide(ctx context.Context, group string, r *message.Record) (*protocol.MessageState, error) {
-	family, lane := v.Sides.Of(group)
+// messageOfOtherGroup returns the state of a message that belongs to another group, or nil if it belongs to the group.
+// A message that a lane has returned belongs to the base.
+func (v *View) messageOfOtherGroup(ctx context.Context, group string, r *message.Record) (*protocol.MessageState, error) {
+	family, lane := v.Divider.Of(group)
 	if family == nil || !split.Divides(string(r.Topic)) {
 		return nil, nil
 	}

@@ -29,7 +29,7 @@ func (v *View) Message(ctx context.Context, h *protocol.MessageStateHeader) (*pr
 	if _, err := message.DecodeRecord(data, &r, false); err != nil || r.QueueOffset > h.Offset {
 		return nil, protocol.Errorf(protocol.QueryNotFound, "queue %d of topic %.255s has no message at offset %d", h.QueueID, h.Topic, h.Offset)
 	}
-	if state, err := v.messageOfOtherSide(ctx, h.Group, &r); state != nil || err != nil {
+	if state, err := v.messageOfOtherGroup(ctx, h.Group, &r); state != nil || err != nil {
 		return state, err
 	}
 	state := &protocol.MessageState{Status: v.status(h.Group, &r), Pops: v.Pops(h.Group, h.Topic)}

@@ -46,7 +46,7 @@ type View struct {
 	Light   *lightlag.Tracker
 	Backlog backlog.Estimator
 	Locks   *group.Locks
-	Sides   *split.Sides
+	Divider *split.Divider
 	Readers *readers.List
 	// SkipRemoved returns the first offset, from the given one on, that compaction is not known to have emptied.
 	SkipRemoved func(topic string, queueID int32, offset int64) int64
@@ -86,7 +86,7 @@ func (v *View) Subscribes(group, topic string) bool {
 	if v.clientsSubscribe(group, topic) || v.Readers.MemberReads(group, topic) {
 		return true
 	}
-	family, lane := v.Sides.Of(group)
+	family, lane := v.Divider.Of(group)
 	return lane != nil && v.clientsSubscribe(family.Base, topic)
 }
 
@@ -158,22 +158,22 @@ type Queue struct {
 	Delivered  int64 // offset of the first message that no member has received
 	InFlight   int64 // messages before Delivered that are not finished
 	Popped     bool  // the other messages before Delivered are finished
-	// OtherSides is the number of messages from Delivered on that belong to another consumer lane or to the base, and
-	// OtherSidesPulled is the number of such messages in InFlight. Only View.AtSide sets them.
-	OtherSides, OtherSidesPulled int64
+	// OtherGroups is the number of messages from Delivered on that belong to another consumer lane or to the base, and
+	// OtherGroupsPulled is the number of such messages in InFlight. Only View.OwnProgress sets them.
+	OtherGroups, OtherGroupsPulled int64
 }
 
 // Unread returns the number of messages that the group has not finished, including those in flight.
-func (q Queue) Unread() int64 { return q.Ready() + q.InFlight - q.OtherSidesPulled }
+func (q Queue) Unread() int64 { return q.Ready() + q.InFlight - q.OtherGroupsPulled }
 
 // Ready returns the number of messages that no member of the group has received yet.
-func (q Queue) Ready() int64 { return q.End - q.Delivered - q.OtherSides }
+func (q Queue) Ready() int64 { return q.End - q.Delivered - q.OtherGroups }
 
 // Wire returns the progress as tools get it. Its Lag is Unread.
 func (q Queue) Wire() protocol.OffsetWrapper {
 	w := protocol.OffsetWrapper{BrokerOffset: q.End, ConsumerOffset: q.Committed, PullOffset: q.Delivered}
-	w.OtherSides = q.OtherSides + q.OtherSidesPulled
-	w.OtherSidesPulled = q.OtherSidesPulled
+	w.OtherSides = q.OtherGroups + q.OtherGroupsPulled
+	w.OtherSidesPulled = q.OtherGroupsPulled
 	if q.Next > q.Committed {
 		w.MinOffset = &q.Next
 	}

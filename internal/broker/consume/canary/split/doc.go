@@ -19,11 +19,10 @@
 //   - All topics share the commit log, so one range of physical offsets serves for all their queues. That includes
 //     topics that are created after the rule.
 //
-// This package only applies the rules, when pulls and pops read their queues through Sides.Read. Package canary stores
-// and changes the rules.
+// This package only applies the rules, when pulls and pops read their queues through Divider.Read. Package canary
+// stores and changes the rules.
 //
-// The code calls each of the two groups a side, and the group that gets a message its owner. Other terms are defined in
-// the documentation of package canary.
+// The group that gets a message is called its owner. Other terms are defined in the documentation of package canary.
 //
 // RocketMQ has no counterpart.
 package split

@@ -65,8 +65,8 @@ type Lane struct {
 	// Floor is the physical offset below which the lane gets no message and no retry. Those that it had not finished
 	// were returned to the base.
 	Floor int64 `json:"floor"`
-	// Hold, if not 0, is the physical offset of a cut-over in an orderly group. No side reads a queue from there on
-	// until all sides have finished the earlier messages of that queue.
+	// Hold, if not 0, is the physical offset of a cut-over in an orderly group. No group reads a queue from there on
+	// until all groups have finished the earlier messages of that queue.
 	Hold int64 `json:"hold,omitempty"`
 	// NextHold, if not 0, is the Hold of a rollback that came while the lane still had a Hold.
 	NextHold int64 `json:"nextHold,omitempty"`
@@ -76,8 +76,8 @@ type Lane struct {
 	// Exact is true if the lane's share is a set of the buckets that all lanes of the family have in common. Otherwise
 	// each lane has its own hash, and takes its share of what older lanes have left.
 	Exact bool `json:"exact,omitempty"`
-	// Ceded has the parts of queues in which the lane's messages belong to the base after all.
-	Ceded Ceded `json:"ceded,omitempty"`
+	// Reassigned has the parts of queues in which the lane's messages belong to the base after all.
+	Reassigned Reassigned `json:"ceded,omitempty"`
 }
 
 // Current returns the open period of the lane, or nil.
@@ -181,7 +181,7 @@ func (f *Family) Owner(r *message.Record) *Lane {
 	for i := range f.claims {
 		c := &f.claims[i]
 		if position >= c.From && (c.Open || position < c.To) && c.matches(r) {
-			if c.lane.Ceded.has(r) {
+			if c.lane.Reassigned.has(r) {
 				return nil
 			}
 			return c.lane
@@ -228,7 +228,7 @@ func (c *claim) bucket(r *message.Record) int {
 	return int((sum ^ sum>>32) * 0x9e3779b97f4a7c15 >> 32 % Buckets)
 }
 
-// Gets reports whether a side may get a record that it has read from a topic. lane is nil for the base.
+// Gets reports whether a group may get a record that it has read from a topic. lane is nil for the base.
 func (f *Family) Gets(lane *Lane, topic string, r *message.Record) bool {
 	switch {
 	case lane != nil && Position(r) < lane.Floor:

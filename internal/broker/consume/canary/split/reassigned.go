@@ -18,9 +18,9 @@ type Span struct {
 	Before  int64 `json:"before"` // the physical offset at which the span ends
 }
 
-// Ceded has the spans that a lane has ceded to its base, by topic. Each list is sorted by queue. A Ceded is never
-// modified.
-type Ceded map[string][]Span
+// Reassigned has the spans that a lane has reassigned to its base, by topic. Each list is sorted by queue. A Reassigned
+// is never modified.
+type Reassigned map[string][]Span
 
 // in returns the spans of one queue in a sorted list, and the index at which they begin.
 func in(spans []Span, queueID int32) (found []Span, begin int) {
@@ -36,13 +36,13 @@ func (s Span) covers(other Span) bool {
 	return s.QueueID == other.QueueID && s.From <= other.From && s.Before >= other.Before
 }
 
-func (c Ceded) has(r *message.Record) bool {
+func (c Reassigned) has(r *message.Record) bool {
 	spans, _ := in(c[string(r.Topic)], r.QueueID)
 	return slices.ContainsFunc(spans, func(s Span) bool { return r.QueueOffset >= s.From && Position(r) < s.Before })
 }
 
 // With returns c with further spans in a topic. They replace the spans that they contain.
-func (c Ceded) With(topic string, added ...Span) Ceded {
+func (c Reassigned) With(topic string, added ...Span) Reassigned {
 	if len(added) == 0 {
 		return c
 	}
@@ -55,22 +55,22 @@ func (c Ceded) With(topic string, added ...Span) Ceded {
 		_, at := in(spans, s.QueueID)
 		spans = slices.Insert(spans, at, s)
 	}
-	next := Ceded{}
+	next := Reassigned{}
 	maps.Copy(next, c)
 	next[topic] = spans
 	return next
 }
 
 // Within returns c for the part [begin, end) of the log. It drops earlier spans, and shortens later ones.
-func (c Ceded) Within(begin, end int64) Ceded {
-	var next Ceded
+func (c Reassigned) Within(begin, end int64) Reassigned {
+	var next Reassigned
 	for topic, spans := range c {
 		for _, s := range spans {
 			if s.Before <= begin {
 				continue
 			}
 			if next == nil {
-				next = Ceded{}
+				next = Reassigned{}
 			}
 			s.Before = min(s.Before, end)
 			next[topic] = append(next[topic], s)
@@ -80,7 +80,7 @@ func (c Ceded) Within(begin, end int64) Ceded {
 }
 
 // Len returns the number of spans.
-func (c Ceded) Len() (n int) {
+func (c Reassigned) Len() (n int) {
 	for _, spans := range c {
 		n += len(spans)
 	}

@@ -3,8 +3,9 @@
 
 package canary
 
-// A lane cedes messages by a change of the rules: the base then finds them at their places in the topic. That works
-// for every client, keeps the order and needs no copy, but only where the base has not passed the messages.
+// A lane reassigns messages to its base by a change of the rules: the base then finds them at their places in the
+// topic. That works for every client, keeps the order and needs no copy, but only where the base has not passed the
+// messages.
 
 import (
 	"math"
@@ -14,35 +15,36 @@ import (
 	"github.com/goddard-mq/goddard/internal/store"
 )
 
-// maxSpans is the number of ceded spans at which a lane gets no more. They are dropped with their periods.
+// maxSpans is the number of reassigned spans at which a lane gets no more. They are dropped with their periods.
 const maxSpans = 8192
 
-// cedableFrom returns the offset of a queue from which a lane can cede its messages. From there on,
+// reassignableFrom returns the offset of a queue from which a lane can reassign its messages. From there on,
 // the base has passed over no message, and the lane has finished and leased none. The result stays valid only while the
 // family is paused.
-func (s *Service) cedableFrom(e *entry, q store.QueueName) (int64, error) {
+func (s *Service) reassignableFrom(e *entry, q store.QueueName) (int64, error) {
 	// Nobody knows what the base has read at an earlier master.
 	unseen := max(s.logEndAtLead.Load(), s.requests.skippedBelow(e.base(), q))
 	from, err := s.d.Subgroups.StartOffset(q.Topic, q.QueueID, unseen)
 	if err != nil {
 		return 0, err
 	}
-	for _, side := range []string{e.base(), e.name()} {
-		committed, _ := s.d.Offsets.Query(q.Topic, side, q.QueueID)
-		popped, _ := s.d.Pop().Progress(side, q.Topic, q.QueueID)
+	for _, groupName := range []string{e.base(), e.name()} {
+		committed, _ := s.d.Offsets.Query(q.Topic, groupName, q.QueueID)
+		popped, _ := s.d.Pop().Progress(groupName, q.Topic, q.QueueID)
 		from = max(from, committed, popped.Cursor)
 	}
 	pulled, _ := s.d.Offsets.Pulled(q.Topic, e.base(), q.QueueID) // a client can move ahead without reading
 	return max(from, pulled), nil
 }
 
-// cedable returns the spans of a topic that a lane can cede, up to a physical offset. It has at most one for a queue.
-func (s *Service) cedable(e *entry, topic string, before int64) (spans []split.Span, err error) {
-	if !s.baseReads(e, topic) || e.Lane.Ceded.Len() >= maxSpans || !s.upgraded() {
+// reassignable returns the spans of a topic that a lane can reassign, up to a physical offset. It has at most one for a
+// queue.
+func (s *Service) reassignable(e *entry, topic string, before int64) (spans []split.Span, err error) {
+	if !s.baseReads(e, topic) || e.Lane.Reassigned.Len() >= maxSpans || !s.upgraded() {
 		return nil, nil
 	}
 	for _, q := range s.queuesOf([]string{topic}) {
-		from, err := s.cedableFrom(e, q)
+		from, err := s.reassignableFrom(e, q)
 		if err != nil {
 			return nil, err
 		}
@@ -53,9 +55,10 @@ func (s *Service) cedable(e *entry, topic string, before int64) (spans []split.S
 	return spans, nil
 }
 
-// hasPassed reports whether a lane has an unfinished message below a physical offset in a topic that it cannot cede.
+// hasPassed reports whether a lane has an unfinished message below a physical offset in a topic that it cannot
+// reassign.
 func (s *Service) hasPassed(e *entry, topic string, before int64) (bool, error) {
-	spans, err := s.cedable(e, topic, before)
+	spans, err := s.reassignable(e, topic, before)
 	if err != nil {
 		return false, err
 	}
@@ -71,20 +74,20 @@ func (s *Service) hasPassed(e *entry, topic string, before int64) (bool, error) 
 	return false, nil
 }
 
-// cede adds to next all spans that the lane e can cede in some topics. It is called during a cut-over at the physical
-// offset at.
-func (s *Service) cede(e, next *entry, topics []string, at int64) error {
-	ceded := false
+// reassign adds to next all spans that the lane e can reassign in some topics. It is called during a cut-over at the
+// physical offset at.
+func (s *Service) reassign(e, next *entry, topics []string, at int64) error {
+	reassigned := false
 	for _, topic := range topics {
-		spans, err := s.cedable(e, topic, at)
+		spans, err := s.reassignable(e, topic, at)
 		if err != nil {
 			return err
 		}
-		ceded = ceded || len(spans) > 0
-		next.Lane.Ceded = next.Lane.Ceded.With(topic, spans...)
+		reassigned = reassigned || len(spans) > 0
+		next.Lane.Reassigned = next.Lane.Reassigned.With(topic, spans...)
 	}
 	// Another lane may take the next message of a key, and must not overtake the base.
-	if ceded && e.Orderly && e.takes() && len(s.view().lanesOf(e.base())) > 1 {
+	if reassigned && e.Orderly && e.takes() && len(s.view().lanesOf(e.base())) > 1 {
 		next.addHold(at)
 	}
 	s.scans.forget(e.base())

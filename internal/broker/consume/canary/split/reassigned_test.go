@@ -9,9 +9,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
-func TestCeded(t *testing.T) {
+func TestReassigned(t *testing.T) {
 	t.Parallel()
-	first := Ceded(nil).With("orders", Span{QueueID: 2, From: 5, Before: 100}, Span{QueueID: 0, From: 7, Before: 100})
+	first := Reassigned(nil).With("orders", Span{QueueID: 2, From: 5, Before: 100}, Span{QueueID: 0, From: 7, Before: 100})
 	c := first.With("orders",
 		Span{QueueID: 2, From: 9, Before: 200}, Span{QueueID: 0, From: 3, Before: 100},
 		Span{QueueID: 2, From: 6, Before: 90})
@@ -19,7 +19,7 @@ func TestCeded(t *testing.T) {
 		t.Errorf("the spans are %v, and then %v", first, c)
 	}
 	for _, row := range []struct {
-		in               Ceded
+		in               Reassigned
 		queueID          int32
 		offset, position int64
 		want             bool

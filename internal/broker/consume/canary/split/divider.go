@@ -21,8 +21,8 @@ const Pause = 100 * time.Millisecond
 type Source interface {
 	// Families returns the current families. It does not block.
 	Families() *Families
-	// Asked records that a member of a side has asked for the messages of a topic. It does not block.
-	Asked(side, topic string)
+	// Asked records that a member of a group has asked for the messages of a topic. It does not block.
+	Asked(owned, topic string)
 	// Skipped records that a base has passed over messages of its lanes in a queue, all of which are below a physical
 	// offset. It does not block.
 	Skipped(base string, q store.QueueName, before int64)
@@ -30,9 +30,9 @@ type Source interface {
 	StartOffset(lane *Lane, topic string, queueID int32) (int64, error)
 }
 
-// Sides gives each reader the messages of its side. Its methods may be called concurrently. The methods for readers
-// also work on a nil *Sides, which has no lanes.
-type Sides struct {
+// Divider gives each reader the messages of its group. Its methods may be called concurrently. The methods for readers
+// also work on a nil *Divider, which has no lanes.
+type Divider struct {
 	source Source
 
 	mu   vsync.Mutex // is held while gate is replaced
@@ -45,24 +45,24 @@ type gate struct {
 	open bool
 	// paused has the bases whose rules are changing.
 	paused map[string]bool
-	// passed has, by base, the queues in which all sides have reached the Hold of the family.
+	// passed has, by base, the queues in which all groups have reached the Hold of the family.
 	passed map[string]Passed
 }
 
-// Passed is a set of queues in which all sides have finished the messages below Hold.
+// Passed is a set of queues in which all groups have finished the messages below Hold.
 type Passed struct {
 	Hold   int64
 	Queues map[store.QueueName]bool
 }
 
-// NewSides returns Sides that give no messages to a family with lanes until SetOpen is called.
-func NewSides(source Source) *Sides {
-	s := &Sides{source: source}
+// NewDivider returns a Divider that gives no messages to a family with lanes until SetOpen is called.
+func NewDivider(source Source) *Divider {
+	s := &Divider{source: source}
 	s.gate.Store(&gate{paused: map[string]bool{}, passed: map[string]Passed{}})
 	return s
 }
 
-func (s *Sides) change(edit func(*gate)) {
+func (s *Divider) change(edit func(*gate)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	old := s.gate.Load()
@@ -72,19 +72,19 @@ func (s *Sides) change(edit func(*gate)) {
 }
 
 // SetOpen says whether the broker is a master whose rules are committed.
-func (s *Sides) SetOpen(open bool) { s.change(func(g *gate) { g.open = open }) }
+func (s *Divider) SetOpen(open bool) { s.change(func(g *gate) { g.open = open }) }
 
 // Pause stops the reads of a base and its lanes. Reads that are in progress return no messages either.
-func (s *Sides) Pause(base string) { s.change(func(g *gate) { g.paused[base] = true }) }
+func (s *Divider) Pause(base string) { s.change(func(g *gate) { g.paused[base] = true }) }
 
 // Resume ends the effect of Pause.
-func (s *Sides) Resume(base string) { s.change(func(g *gate) { delete(g.paused, base) }) }
+func (s *Divider) Resume(base string) { s.change(func(g *gate) { delete(g.paused, base) }) }
 
 // Paused reports whether Pause is in effect for a base.
-func (s *Sides) Paused(base string) bool { return s.gate.Load().paused[base] }
+func (s *Divider) Paused(base string) bool { return s.gate.Load().paused[base] }
 
 // SetPassed lets a family read some queues beyond its Hold. The caller must not modify p afterwards.
-func (s *Sides) SetPassed(base string, p Passed) {
+func (s *Divider) SetPassed(base string, p Passed) {
 	s.change(func(g *gate) {
 		g.passed[base] = p
 		if len(p.Queues) == 0 {
@@ -94,10 +94,10 @@ func (s *Sides) SetPassed(base string, p Passed) {
 }
 
 // Passed returns the last argument of SetPassed for a base. The caller must not modify it.
-func (s *Sides) Passed(base string) Passed { return s.gate.Load().passed[base] }
+func (s *Divider) Passed(base string) Passed { return s.gate.Load().passed[base] }
 
 // Of returns the family of a group, or nil. lane is nil if the group is the base.
-func (s *Sides) Of(group string) (f *Family, lane *Lane) {
+func (s *Divider) Of(group string) (f *Family, lane *Lane) {
 	if s == nil {
 		return nil, nil
 	}
@@ -105,19 +105,19 @@ func (s *Sides) Of(group string) (f *Family, lane *Lane) {
 }
 
 // IsLane reports whether a group is a lane. That includes a deleted lane whose progress is still needed.
-func (s *Sides) IsLane(group string) bool {
+func (s *Divider) IsLane(group string) bool {
 	_, lane := s.Of(group)
 	return lane != nil
 }
 
 // IsActive reports whether a group is a lane that takes messages.
-func (s *Sides) IsActive(group string) bool {
+func (s *Divider) IsActive(group string) bool {
 	_, lane := s.Of(group)
 	return lane != nil && lane.Active()
 }
 
 // Asked records that a member of a group has asked for the messages of a topic. Some members send no heartbeats.
-func (s *Sides) Asked(g *protocol.SubscriptionGroupConfig, topic string) {
+func (s *Divider) Asked(g *protocol.SubscriptionGroupConfig, topic string) {
 	if s == nil || g == nil {
 		return
 	}
@@ -128,7 +128,7 @@ func (s *Sides) Asked(g *protocol.SubscriptionGroupConfig, topic string) {
 
 // StartOffset returns where a lane without an offset starts in a queue. ok is false if the group is no lane. It may
 // read the disk.
-func (s *Sides) StartOffset(group, topic string, queueID int32) (offset int64, ok bool, err error) {
+func (s *Divider) StartOffset(group, topic string, queueID int32) (offset int64, ok bool, err error) {
 	_, lane := s.Of(group)
 	if lane == nil {
 		return 0, false, nil
@@ -138,7 +138,7 @@ func (s *Sides) StartOffset(group, topic string, queueID int32) (offset int64, o
 }
 
 // Waits reports whether a group gets no messages at all for now.
-func (s *Sides) Waits(g *protocol.SubscriptionGroupConfig) bool {
+func (s *Divider) Waits(g *protocol.SubscriptionGroupConfig) bool {
 	if s == nil || g == nil {
 		return false
 	}
@@ -146,8 +146,8 @@ func (s *Sides) Waits(g *protocol.SubscriptionGroupConfig) bool {
 	return s.gate.Load().stops(g, f, lane)
 }
 
-// Holds reports whether a group may have to wait for another side in a queue.
-func (s *Sides) Holds(group, topic string, queueID int32) bool {
+// Holds reports whether a group may have to wait for another group of its family in a queue.
+func (s *Divider) Holds(group, topic string, queueID int32) bool {
 	f, _ := s.Of(group)
 	return f != nil && s.gate.Load().holdIn(f, topic, queueID) != 0
 }
@@ -174,7 +174,8 @@ func (g *gate) holdIn(f *Family, topic string, queueID int32) int64 {
 	return f.Hold
 }
 
-// Read is store.Store.Read for a consumer group. It passes over the messages of other sides.
+// Read is store.Store.Read for a consumer group. It passes over the messages that belong to the rest of the group's
+// family.
 //
 // If waits is true, the result says that there is no new message, although there may be one. No arrival announces the
 // end of that wait, so the caller must try again after Pause.
@@ -186,7 +187,7 @@ func (g *gate) holdIn(f *Family, topic string, queueID int32) int64 {
 //
 // Each change of rules therefore replaces the gate first, and Read discards its result if the gate is not the same as
 // before.
-func (s *Sides) Read(
+func (s *Divider) Read(
 	st *store.Store, dst []byte, g *protocol.SubscriptionGroupConfig, r *store.ReadRequest,
 ) (records []byte, res store.ReadResult, waits bool) {
 	if s == nil {
@@ -198,18 +199,18 @@ func (s *Sides) Read(
 	if before.stops(g, f, lane) || (lane != nil && lane.Leaves(r.Topic)) {
 		return dst, noMessage(st, r), true
 	}
-	var side *sideFilter
+	var owned *ownerFilter
 	if subscription := r.Filter; f == nil {
 		records, res = st.Read(dst, r)
 	} else {
-		side = &sideFilter{next: subscription, family: f, lane: lane, topic: r.Topic, heldAt: -1}
-		side.hold = before.holdIn(f, r.Topic, r.QueueID)
-		r.Filter = side
+		owned = &ownerFilter{next: subscription, family: f, lane: lane, topic: r.Topic, heldAt: -1}
+		owned.hold = before.holdIn(f, r.Topic, r.QueueID)
+		r.Filter = owned
 		records, res = st.Read(dst, r)
 		r.Filter = subscription
 		// This precedes the second look at the gate. So whoever pauses the family knows of each read that counts.
-		if lane == nil && side.skipped > 0 && !r.Inspection {
-			s.source.Skipped(f.Base, store.QueueName{Topic: r.Topic, QueueID: r.QueueID}, side.skipped)
+		if lane == nil && owned.skipped > 0 && !r.Inspection {
+			s.source.Skipped(f.Base, store.QueueName{Topic: r.Topic, QueueID: r.QueueID}, owned.skipped)
 		}
 	}
 	if s.gate.Load() != before && (f != nil || s.concerns(g.GroupName)) {
@@ -217,17 +218,17 @@ func (s *Sides) Read(
 		r.InPlace.Reset()
 		return records[:len(dst)], noMessage(st, r), true
 	}
-	if side != nil && side.heldAt >= 0 {
-		if side.heldAt <= r.Offset {
+	if owned != nil && owned.heldAt >= 0 {
+		if owned.heldAt <= r.Offset {
 			return records, noMessage(st, r), true
 		}
-		res.Next = side.heldAt
+		res.Next = owned.heldAt
 	}
 	return records, res, false
 }
 
 // concerns reports whether a group has lanes or is a lane, or is about to.
-func (s *Sides) concerns(group string) bool {
+func (s *Divider) concerns(group string) bool {
 	paused := s.Paused(group) // before the families, which change while the group is paused
 	f, _ := s.Of(group)
 	return paused || f != nil
@@ -238,14 +239,14 @@ func noMessage(st *store.Store, r *store.ReadRequest) store.ReadResult {
 	return store.ReadResult{Status: store.OffsetOverflowOne, Next: r.Offset, Min: first, Max: end}
 }
 
-// Filter returns the filter that selects the messages of a side in a topic. lane is nil for the base. next is a further
-// filter, and may be nil.
+// Filter returns the filter that selects the messages of a group in a topic. lane is nil for the base. next is a
+// further filter, and may be nil.
 func (f *Family) Filter(lane *Lane, topic string, next store.Filter) store.RecordFilter {
-	return &sideFilter{next: next, family: f, lane: lane, topic: topic}
+	return &ownerFilter{next: next, family: f, lane: lane, topic: topic}
 }
 
-// sideFilter selects the messages of one side for one read. It implements store.RecordFilter.
-type sideFilter struct {
+// ownerFilter selects the messages of one group for one read. It implements store.RecordFilter.
+type ownerFilter struct {
 	next   store.Filter // the subscription of the reader; may be nil
 	family *Family
 	lane   *Lane
@@ -254,19 +255,19 @@ type sideFilter struct {
 	hold int64
 	// heldAt is the queue offset of the first message that the filter has seen at or above hold. It begins as -1.
 	heldAt int64
-	// skipped is a physical offset just above the last message of another side that the filter has seen, or 0.
+	// skipped is a physical offset just above the last message of another group that the filter has seen, or 0.
 	skipped int64
 }
 
-func (f *sideFilter) NeedsProperties() bool { return true }
+func (f *ownerFilter) NeedsProperties() bool { return true }
 
-func (f *sideFilter) MatchTags(code int64) bool { return f.next == nil || f.next.MatchTags(code) }
+func (f *ownerFilter) MatchTags(code int64) bool { return f.next == nil || f.next.MatchTags(code) }
 
-func (f *sideFilter) MatchProperties(properties []byte) bool {
+func (f *ownerFilter) MatchProperties(properties []byte) bool {
 	return f.next == nil || !f.next.NeedsProperties() || f.next.MatchProperties(properties)
 }
 
-func (f *sideFilter) MatchRecord(r *message.Record) bool {
+func (f *ownerFilter) MatchRecord(r *message.Record) bool {
 	if f.hold != 0 && Position(r) >= f.hold {
 		if f.heldAt < 0 {
 			f.heldAt, _ = store.OffsetsOf(r)
