@@ -26,6 +26,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/lite"
 	"github.com/goddard-mq/goddard/internal/broker/consume/longpoll"
 	"github.com/goddard-mq/goddard/internal/broker/consume/newqueue"
+	"github.com/goddard-mq/goddard/internal/broker/consume/permit"
 	"github.com/goddard-mq/goddard/internal/broker/consume/pop"
 	"github.com/goddard-mq/goddard/internal/broker/consume/readers"
 	"github.com/goddard-mq/goddard/internal/broker/consume/subgroup"
@@ -123,6 +124,7 @@ type Broker struct {
 	pendingPulls *longpoll.PendingPulls
 	longPolls    *clients.LongPolls
 	rates        *grouprate.Limiter
+	permits      *permit.Rules
 	pop          *pop.Service
 	readers      *readers.List
 	newQueues    *newqueue.Starter
@@ -220,6 +222,8 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.openAgreements,
 		b.openSubgroups,
 		b.openCanary,
+		b.createPermits,
+		b.createBroadcastOffsets,
 		b.createBroadcasts,
 		b.createStarter,
 		b.openPop,

@@ -23,7 +23,7 @@
 //	  |
 //	produce       sends; dedup
 //	  |
-//	consume       pulls; pop, lite, canary, broadcast, subgroup, longpoll, grouprate, newqueue, readers
+//	consume       pulls; pop, permit, lite, canary, broadcast, subgroup, longpoll, grouprate, newqueue, readers
 //	  |
 //	state         keeps the tables equal on all brokers of a broker group
 //	  |

@@ -6,11 +6,11 @@
 package broker
 
 import (
-	"bytes"
 	"context"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/broker/consume"
@@ -18,10 +18,12 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary"
 	"github.com/goddard-mq/goddard/internal/broker/consume/lite"
 	"github.com/goddard-mq/goddard/internal/broker/consume/newqueue"
+	"github.com/goddard-mq/goddard/internal/broker/consume/permit"
 	"github.com/goddard-mq/goddard/internal/broker/consume/readers"
 	"github.com/goddard-mq/goddard/internal/broker/consume/subgroup"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
+	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/wire/attr"
@@ -82,7 +84,6 @@ func (b *Broker) openCanary(context.Context, *Deps) error {
 		Retries:       b.retries,
 		Delay:         b.delay,
 		Timers:        b.timers,
-		Pop:           b.Pop,
 		Compile:       b.expressions.Compile,
 		StoreHost:     b.storeHost,
 		PropertyLimit: func() int { return b.cfg.Load().Store.PropertyLimit() },
@@ -92,12 +93,17 @@ func (b *Broker) openCanary(context.Context, *Deps) error {
 	return nil
 }
 
+// createPermits creates the rules that decide what pulls and pops may get.
+func (b *Broker) createPermits(context.Context, *Deps) error {
+	b.permits = &permit.Rules{Store: b.store, Rates: b.rates, Divider: b.canary.Divider()}
+	return nil
+}
+
 // reservedForLane reports whether a group must not be auto-created, because its name belongs to a lane. That can be a
 // deleted lane, or a lane that the cluster has defined and this broker does not have yet. As an ordinary group, it would
 // get all messages.
 func (b *Broker) reservedForLane(name string) bool {
-	definition, defined := b.sharing.Store.Get(metadata.Groups, name)
-	if defined && bytes.Contains(definition.Value, []byte(`"`+protocol.AttrLaneOf+`"`)) {
+	if entry, defined := b.sharing.Store.Get(metadata.Groups, name); defined && canary.DefinesLane(entry) {
 		return true
 	}
 	return b.canary != nil && b.canary.Reserved(name)
@@ -147,10 +153,10 @@ func (b *Broker) newReader() *consume.Reader {
 		PendingPulls: b.pendingPulls,
 		Filters:      b.newReadFilters(),
 		Stats:        b.stats,
-		Rates:        b.rates,
+		Permits:      b.permits,
 		Broadcast:    b.broadcast,
 		Divider:      b.canary.Divider(),
-		KeepStart:    b.state.KeepStart,
+		Starts:       b.state,
 	})
 }
 
@@ -184,16 +190,25 @@ func pullSettings(c *Config) consume.Settings {
 	}
 }
 
-// firstBroadcastOffset returns the offset at which a new client in broadcasting mode starts to read a queue. That is 0
-// if the queue is new, and otherwise the end of the queue.
-func (b *Broker) firstBroadcastOffset(topic string, queue int32) int64 {
-	first, end := b.store.QueueRange(topic, queue)
-	// A queue is new if it still has message 0, and little has been written to the log since that message. For example,
-	// with 10 GB of memory and accessMessageInMemoryMaxRatio=40, the message must be within the last 4 GB of the log.
-	if first <= 0 && b.store.Recent(topic, queue, 0) {
-		return 0
-	}
-	return max(end, 0)
+// createBroadcastOffsets creates the table that follows the pulls of clients in broadcasting mode.
+func (b *Broker) createBroadcastOffsets(context.Context, *Deps) error {
+	b.broadcast = offset.NewBroadcast(offset.BroadcastOptions{
+		Offsets:   b.offsets,
+		Online:    b.isMemberID,
+		Queues:    b.store,
+		Expiry:    func() time.Duration { return b.cfg.Load().Offsets.BroadcastExpiry },
+		MaxExpiry: func() time.Duration { return b.cfg.Load().Offsets.BroadcastMaxExpiry },
+	})
+	b.state.Add(state.Component{
+		Name:        "offsets of broadcasting consumers",
+		RemoveTopic: b.broadcast.RemoveTopic,
+		RemoveGroup: func(name string, progress bool) {
+			if progress {
+				b.broadcast.RemoveGroup(name)
+			}
+		},
+	})
+	return nil
 }
 
 // isMemberID reports whether the client with the given id is a connected member of a consumer group.

@@ -25,12 +25,24 @@ func (b *Broker) Pop() *pop.Service { return b.pop }
 func (b *Broker) openPop(_ context.Context, d *Deps) error {
 	now, filters := d.Clock.Now, b.newReadFilters()
 	ip := b.cfg.Load().Identity.IP
-	traces := b.newPopTraces()
 	s, err := pop.Open(pop.Deps{
-		Logger: b.log, FS: d.FS, Root: b.cfg.Load().Store.Root, Topics: b.topics, Groups: b.groups, Members: b.members, Offsets: b.offsets, Store: b.store,
-		Retries: b.retries, Log: popLog{b.state, b.format}, Refusal: b.refusal, Rates: b.rates, Divider: b.canary.Divider(),
-		StartOffset:   b.newQueues.StartOffset,
+		Logger:        b.log,
+		FS:            d.FS,
+		Root:          b.cfg.Load().Store.Root,
+		Topics:        b.topics,
+		Groups:        b.groups,
+		Members:       b.members,
+		Offsets:       b.offsets,
+		Retries:       b.retries,
+		Store:         b.store,
+		Stats:         b.stats,
+		Permits:       b.permits,
+		Divider:       b.canary.Divider(),
+		NewQueues:     b.newQueues,
 		Broadcast:     b.broadcasts,
+		Traces:        b.newPopTraces(),
+		Log:           popLog{b.state, b.format},
+		Refusal:       b.refusal,
 		StoresHolders: func() bool { return b.format.Require(dataformat.V5) == nil },
 
 		Now:    func() int64 { return now().UnixMilli() },
@@ -50,12 +62,13 @@ func (b *Broker) openPop(_ context.Context, d *Deps) error {
 			}
 			return &f, nil
 		},
-		Delivered: b.stats.Get, Copied: b.countPopCopy, Trace: traces.Add,
+		Copied: b.countPopCopy,
 	})
 	if err != nil {
 		return err
 	}
 	b.pop = s
+	b.canary.SetPop(s)
 	b.state.Add(state.Component{
 		Name: "leases of POP consumers", Files: []string{pop.FileName}, Journaled: true, Close: s.Complete,
 		Backup: func(b *state.Backup) {
@@ -74,7 +87,6 @@ func (b *Broker) openPop(_ context.Context, d *Deps) error {
 func (b *Broker) newPopTraces() *poptrace.Recorder {
 	r := poptrace.New(poptrace.Deps{
 		Logger: b.log, Topics: b.topics, Store: b.store,
-		Read: func(dst []byte, e *pop.Event) ([]byte, error) { return b.pop.ReadMessage(dst, e) },
 		Settings: func() poptrace.Settings {
 			c := b.cfg.Load()
 			return poptrace.Settings{

@@ -221,15 +221,5 @@ func (b *Broker) openOffsets(d *Deps, dir string) (err error) {
 		FlushInterval: func() time.Duration { return b.cfg.Load().Offsets.FlushInterval },
 		VersionStep:   func() int64 { return b.cfg.Load().Offsets.VersionStep },
 	})
-	if err != nil {
-		return err
-	}
-	b.broadcast = offset.NewBroadcast(offset.BroadcastOptions{
-		Offsets:   b.offsets,
-		Online:    b.isMemberID,
-		Begin:     b.firstBroadcastOffset,
-		Expiry:    func() time.Duration { return b.cfg.Load().Offsets.BroadcastExpiry },
-		MaxExpiry: func() time.Duration { return b.cfg.Load().Offsets.BroadcastMaxExpiry },
-	})
-	return nil
+	return err
 }

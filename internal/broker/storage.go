@@ -138,14 +138,6 @@ func (b *Broker) addLocalTables(context.Context, *Deps) error {
 		Derived: true,
 		Close:   b.filters.Flush,
 	}, b.retryComponent(), state.Component{
-		Name:        "offsets of broadcasting consumers",
-		RemoveTopic: b.broadcast.RemoveTopic,
-		RemoveGroup: func(name string, progress bool) {
-			if progress {
-				b.broadcast.RemoveGroup(name)
-			}
-		},
-	}, state.Component{
 		Name:    "statistics",
 		Expired: lost.Removed,
 		Cleaned: lost.Report,

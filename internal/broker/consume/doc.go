@@ -8,7 +8,7 @@
 //
 // A pull is served in one or more attempts. If the first attempt finds no message, the pull is held: it waits in
 // longpoll.PendingPulls. The next attempt starts when a message arrives or the timeout ends. Reader.serve makes one
-// attempt, and is the place to start reading.
+// attempt, and is the place to start reading. Package permit decides what the attempt may get, as it does for pops.
 //
 // These features of RocketMQ are not supported: flow control for reads of old messages ("cold data"), static topics,
 // and filter servers.

@@ -9,9 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
-	"github.com/goddard-mq/goddard/internal/broker/consume/grouprate"
 	"github.com/goddard-mq/goddard/internal/broker/consume/longpoll"
+	"github.com/goddard-mq/goddard/internal/broker/consume/permit"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
@@ -73,8 +72,9 @@ type attempt struct {
 	//
 	// Do not keep the byte slices of req, such as the topic name, after this attempt. They point into the received
 	// request or into attempt.names, and both buffers are reused.
-	req   Request
-	reply Reply
+	req    Request
+	reader *Reader
+	reply  Reply
 	// held is the waiting pull that this attempt resumes. It is nil in the first attempt to serve a pull.
 	held   *heldPull
 	cfg    *Settings
@@ -85,10 +85,10 @@ type attempt struct {
 	// puller.Client is empty.
 	puller offset.Puller
 	// cold is true if the pull probably reads from disk. This estimate is used only for the broker's statistics.
-	cold        bool
-	read        store.ReadRequest
-	rateLimited bool          // true if the consumer group has a rate limit
-	pause       time.Duration // how long the pull must wait, for example because of the rate limit, or 0
+	cold  bool
+	read  store.ReadRequest
+	grant permit.Grant  // what the pull may get; the zero value if the attempt has ended before that was decided
+	pause time.Duration // how long the pull must wait, for example because of the rate limit, or 0
 	// inCanary is true if the consumer's group takes part in a canary release. For example, if the group
 	// "billing-canary" takes 5 percent of the messages of "billing", it is true for both. See package canary.
 	inCanary bool
@@ -136,6 +136,7 @@ func (p *attempt) requested() int64 {
 func (h *Reader) Pull(req *Request, reply Reply) error {
 	p := attemptPool.Get().(*attempt)
 	defer p.release()
+	p.reader = h
 	p.req = *req
 	p.reply = reply
 	p.cold = !req.Inline
@@ -216,17 +217,14 @@ func (h *Reader) find(p *attempt) (slow bool, err error) {
 		h.setNoMessage(p)
 		return false, nil
 	}
-	if h.isPaused(p) {
-		p.pause = pausedRecheck
+	p.grant = h.d.Permits.Decide(p.group, p, p.read.MaxCount)
+	switch p.grant.Verdict {
+	case permit.Paused:
+		p.pause = p.grant.RetryAfter
 		h.setNoMessage(p)
 		return false, nil
-	}
-	offset, moved := h.d.Offsets.ResetForPull(p.req.Topic, p.req.Group, p.req.QueueID, h.pullAt(p, p.req.QueueOffset))
-	if !moved {
-		offset, moved = h.broadcastStart(p)
-	}
-	if moved {
-		h.setMoved(p, offset)
+	case permit.Moved:
+		h.setMoved(p, p.grant.Offset)
 		return false, nil
 	}
 	if !first && p.held.beyondEnd {
@@ -242,43 +240,32 @@ func (h *Reader) find(p *attempt) (slow bool, err error) {
 		// This goroutine reads the connection. Waiting for the disk here would delay the connection's other requests.
 		return false, ErrWouldBlock
 	}
-	if h.throttle(p) {
+	if p.grant.Verdict != permit.Allowed {
+		p.pause = p.grant.RetryAfter
 		h.setNoMessage(p)
 		h.setPulled(p)
 		return false, nil
 	}
+	h.read(p)
+	return false, nil
+}
 
-	if heldSlow && !p.cold {
+// read reads the messages that p.grant allows, and sets p.result.
+func (h *Reader) read(p *attempt) {
+	first := p.held == nil
+	if !first && p.held.Slow && !p.cold {
 		p.cold = !h.d.Store.InMemory(p.topic.TopicName, p.req.QueueID, p.req.QueueOffset)
 	}
 	if p.cfg.InPlace && first && p.req.SendsFiles {
 		p.read.InPlace = &p.inPlace
 	}
 	p.read.Memory = &p.memory
-	var waits bool
-	p.body, p.result, waits = h.d.Divider.Read(h.d.Store, p.body[:0], p.group, &p.read)
+	p.read.MaxCount = p.grant.Count
+	p.body, p.result, p.pause = p.grant.Read(p.body[:0], &p.read)
 	p.wasRead = true
-	if waits {
-		p.pause = split.Pause
-	}
-	if p.rateLimited {
-		h.d.Rates.Delivered(p.group.GroupName, p.result.Count)
-	}
+	p.grant.Delivered(p.result.Count)
 	h.keepOffset(p)
 	h.setPulled(p)
-	return false, nil
-}
-
-// throttle applies the consumer group's rate limit, by lowering the number of messages that the pull may read. It
-// returns true if the limit allows no message now. p.pause then says how long the pull must wait.
-func (h *Reader) throttle(p *attempt) bool {
-	p.rateLimited = h.d.Rates.Limits(p.group.GroupName)
-	if p.rateLimited {
-		_, end := h.d.Store.QueueRange(p.read.Topic, p.read.QueueID)
-		queue := grouprate.Queue{Topic: p.read.Topic, ID: p.read.QueueID}
-		p.read.MaxCount, p.pause = h.d.Rates.Allow(p.group.GroupName, queue, end-p.read.Offset, p.read.MaxCount)
-	}
-	return p.pause > 0
 }
 
 // send answers the pull with the result that has been prepared in p.answer.
@@ -386,7 +373,7 @@ func (h *Reader) complete(p *attempt) {
 		//   - Its group has a rate limit. The slave would apply the limit separately, so the group would get twice its
 		//     rate.
 		//   - Its group takes part in a canary release. Only the master serves these groups.
-		if r.SuggestSlave && !p.rateLimited && !p.inCanary {
+		if r.SuggestSlave && !p.grant.HasRate && !p.inCanary {
 			p.answer.Header.SuggestBrokerID = p.group.WhichBrokerWhenConsumeSlowly
 		}
 	}

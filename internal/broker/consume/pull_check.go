@@ -86,7 +86,7 @@ func (h *Reader) admit(p *attempt) (refusal *pullRefusal) {
 		p.read.FilterTime = maxFilterTime
 	} else if p.req.QueueOffset == 0 && !h.d.Role.IsMaster() &&
 		h.d.Offsets.PulledAtStart(p.req.Topic, p.req.Group, p.req.QueueID) {
-		h.d.KeepStart(p.req.Topic, p.req.Group, p.req.QueueID)
+		h.d.Starts.KeepStart(p.req.Topic, p.req.Group, p.req.QueueID)
 	}
 	return nil
 }

@@ -193,6 +193,7 @@ func (held *heldPull) Resume() {
 	}
 	p := attemptPool.Get().(*attempt)
 	defer p.release()
+	p.reader = held.reader
 	p.held = held
 	p.reply = held.reply
 	p.filter = held.filter

@@ -30,9 +30,7 @@ func (h *Reader) checkLaneMember(p *attempt) *pullRefusal {
 
 // admitFamily prepares the read of a group that has lanes, or is a lane.
 func (h *Reader) admitFamily(p *attempt) {
-	if !h.isPaused(p) {
-		h.d.Divider.Asked(p.group, p.topic.TopicName)
-	}
+	h.d.Permits.Asked(p.group, p, p.topic.TopicName)
 	family, lane := h.d.Divider.Of(p.group.GroupName)
 	p.inCanary = family != nil
 	if p.inCanary && lane == nil && p.topic.IsRetry() && protocol.GroupOfRetryTopic(p.topic.TopicName) == family.Base {

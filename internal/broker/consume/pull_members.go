@@ -3,39 +3,13 @@
 
 package consume
 
-// This file handles two special cases of pulls: an operator has paused the consumer, or the consumer group has the
-// attribute deliver.to=all, with which every member must receive every message.
+// This file handles the pulls of a consumer group with the attribute deliver.to=all, in which every member must receive
+// every message.
 
 import (
-	"time"
-
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
-
-// pausedRecheck is how often the broker checks, for a waiting pull of a paused consumer, whether the pause has ended.
-const pausedRecheck = time.Second
-
-// isPaused reports whether an operator has paused the consumer that sent the pull. A paused consumer stays connected,
-// but gets no messages.
-func (h *Reader) isPaused(p *attempt) bool {
-	if !p.group.HasPausedMembers() {
-		return false
-	}
-	consumers := h.d.Members.Consumers(p.group.GroupName)
-	if id := p.proxyClient(); id != "" {
-		return consumers.Paused(p.group, id)
-	}
-	return p.group.Pauses(consumers.OnConn(p.req.Peer.ID()), p.req.Peer.RemoteAddr())
-}
-
-// proxyClient returns the id of the client for which a proxy pulls, or "".
-func (p *attempt) proxyClient() string {
-	if p.held != nil {
-		return p.held.proxyClient
-	}
-	return string(p.req.ProxyClientID)
-}
 
 // checkDeliversToAll refuses a pull in clustering mode if the consumer group has the attribute deliver.to=all. Pulls in
 // broadcasting mode are allowed.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
-	"github.com/goddard-mq/goddard/internal/broker/consume/grouprate"
 	"github.com/goddard-mq/goddard/internal/broker/consume/longpoll"
+	"github.com/goddard-mq/goddard/internal/broker/consume/permit"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/stats"
@@ -55,6 +55,12 @@ type Peer interface {
 	Backlogged() bool
 }
 
+// Starts is the part of state.State that a Reader uses.
+type Starts interface {
+	// KeepStart is called on a slave when a group has pulled at offset 0 of a topic that was deleted and re-created.
+	KeepStart(topic, group []byte, queueID int32)
+}
+
 // Deps holds the dependencies of a Reader. All fields except Refusal and Divider are required.
 type Deps struct {
 	Settings     func() *Settings // returns the current settings, which are never modified
@@ -67,11 +73,10 @@ type Deps struct {
 	PendingPulls *longpoll.PendingPulls
 	Filters      *Filters
 	Stats        *stats.Set
-	Rates        *grouprate.Limiter
+	Permits      *permit.Rules
 	Broadcast    *offset.Broadcast
 	Divider      *split.Divider
-	// KeepStart is called on a slave when a group has pulled at offset 0 of a topic that was deleted and re-created.
-	KeepStart func(topic, group []byte, queueID int32)
+	Starts       Starts
 	// Refusal, if set, returns the reason why the broker serves no pulls now, or nil if it serves them.
 	Refusal func() *protocol.Error
 }

@@ -88,7 +88,7 @@ func (s *Service) readsRetries(base, topic string) bool {
 	switch {
 	case t != nil && !protocol.CanRead(t.Perm), members != nil && members.Model == protocol.Broadcasting:
 		return false
-	case s.wants(base, retries), s.d.Pop().Pops(base, topic): // package pop forwards the retries
+	case s.wants(base, retries), s.pop.Pops(base, topic): // package pop forwards the retries
 		return true
 	}
 	return members == nil && s.requests.askedWithin(base, retries, pollInterval)
@@ -107,7 +107,7 @@ func (s *Service) outlastsCopies(base, topic string) bool {
 // consumesNow reports whether a base has a connected member that asks for the messages of a topic.
 func (s *Service) consumesNow(base, topic string) bool {
 	if s.d.Members.Consumers(base) == nil { // some POP consumers send no heartbeats
-		return s.d.Pop().Pops(base, topic) && s.requests.askedWithin(base, topic, presentFor)
+		return s.pop.Pops(base, topic) && s.requests.askedWithin(base, topic, presentFor)
 	}
 	return s.requests.askedWithin(base, topic, pollInterval)
 }

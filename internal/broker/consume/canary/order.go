@@ -24,7 +24,7 @@ func (s *Service) readsInOrder(base, lane string) bool {
 		g := s.d.Groups.Get(groupName)
 		e := s.view().lanes[groupName]
 		known := (g != nil && g.ConsumeMessageOrderly) || (e != nil && e.Orderly)
-		popsInOrder := func(topic string) bool { return s.d.Pop().Ordered(groupName, topic) }
+		popsInOrder := func(topic string) bool { return s.pop.Ordered(groupName, topic) }
 		if known || s.d.Locks.Ordered(groupName, nil, time.Now()) || slices.ContainsFunc(s.topicsOf(groupName), popsInOrder) {
 			return true
 		}

@@ -30,7 +30,7 @@ func (s *Service) reassignableFrom(e *entry, q store.QueueName) (int64, error) {
 	}
 	for _, groupName := range []string{e.base(), e.name()} {
 		committed, _ := s.d.Offsets.Query(q.Topic, groupName, q.QueueID)
-		popped, _ := s.d.Pop().Progress(groupName, q.Topic, q.QueueID)
+		popped, _ := s.pop.Progress(groupName, q.Topic, q.QueueID)
 		from = max(from, committed, popped.Cursor)
 	}
 	pulled, _ := s.d.Offsets.Pulled(q.Topic, e.base(), q.QueueID) // a client can move ahead without reading

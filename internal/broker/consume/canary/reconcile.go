@@ -289,7 +289,7 @@ func (r *reconciler) fallbackIsDue(lane string, fallback time.Duration) bool {
 	if r.hasMember(lane) || fallback == 0 {
 		return false
 	}
-	takesOver := r.d.Pop().TakesOver()
+	takesOver := r.pop.TakesOver()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	w := r.watched[lane]

@@ -147,7 +147,7 @@ func (r *reconciler) returnQueue(e *entry, q store.QueueName, floor int64, noCop
 			return r.keeps(e, q.Topic, noCopy)
 		}
 	}
-	idle, err := r.d.Pop().EndLeases(lane, q.Topic, q.QueueID)
+	idle, err := r.pop.EndLeases(lane, q.Topic, q.QueueID)
 	if err != nil {
 		return err
 	}
@@ -222,7 +222,7 @@ func (s *Service) readBatch(e *entry, q store.QueueName, from, end int64) ([]mes
 	records, err := message.DecodeAll(data)
 	records = slices.DeleteFunc(records, func(m message.Record) bool { return m.QueueOffset >= end })
 	if topic, mark := protocol.SplitPopRetryTopic(e.name(), q.Topic); mark != protocol.NotRetried {
-		records = slices.DeleteFunc(records, func(m message.Record) bool { return s.d.Pop().RetriesPurged(topic, &m) })
+		records = slices.DeleteFunc(records, func(m message.Record) bool { return s.pop.RetriesPurged(topic, &m) })
 	}
 	return records, min(res.Next, end), err
 }

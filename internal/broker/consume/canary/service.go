@@ -44,9 +44,7 @@ type Deps struct {
 	Retries   *retry.Owners
 	Delay     *delay.Scheduler
 	Timers    *timer.Scheduler
-	// Pop returns the service for POP consumers, which is opened later because it needs Service.Divider.
-	Pop     func() *pop.Service
-	Compile func(expression string) (*filter.Expr, error)
+	Compile   func(expression string) (*filter.Expr, error)
 	// StoreHost returns the address that is written into stored messages.
 	StoreHost func() netip.AddrPort
 	// PropertyLimit returns the maximum size of the properties of a message, in bytes.
@@ -60,6 +58,7 @@ type Deps struct {
 // Service manages the consumer lanes of a broker. Its methods may be called concurrently.
 type Service struct {
 	d        Deps
+	pop      *pop.Service
 	divider  *split.Divider
 	decoded  atomic.Pointer[view]
 	wake     chan struct{} // has an element if a definition may have changed
@@ -95,6 +94,7 @@ type watch struct {
 }
 
 // Open returns a Service, and adds it to the state of the broker. The table of subgroups must have been added before.
+// The caller must call SetPop before it opens the state.
 func Open(d Deps) *Service {
 	s := &Service{d: d, wake: make(chan struct{}, 1), watched: map[string]*watch{}}
 	s.divider = split.NewDivider(s)
@@ -111,6 +111,9 @@ func Open(d Deps) *Service {
 	})
 	return s
 }
+
+// SetPop completes the Service. The service for POP consumers is not in Deps, because it reads through Service.Divider.
+func (s *Service) SetPop(p *pop.Service) { s.pop = p }
 
 // Divider returns the filter through which consumers read.
 func (s *Service) Divider() *split.Divider { return s.divider }

@@ -158,7 +158,7 @@ func (r *reconciler) ignoredTopics(e *entry, fallback time.Duration) (topics []s
 		wait := subscribeTime
 		if slices.Contains(e.Reads, topic) {
 			wait = fallback
-			if r.inherited(lane) && r.d.Pop().TakesOver() { // the topic's readers may still be looking for this master
+			if r.inherited(lane) && r.pop.TakesOver() { // the topic's readers may still be looking for this master
 				continue
 			}
 		}

@@ -51,7 +51,7 @@ func (s *Service) topicsToFinish(e *entry) []string {
 		}
 	}
 	return slices.DeleteFunc(s.divided(lists...), func(topic string) bool {
-		return !slices.Contains(read, topic) && !s.d.Pop().Pops(e.name(), topic) && s.baseHasLeft(e, topic)
+		return !slices.Contains(read, topic) && !s.pop.Pops(e.name(), topic) && s.baseHasLeft(e, topic)
 	})
 }
 

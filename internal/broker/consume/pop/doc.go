@@ -18,9 +18,10 @@
 // # The path of a request
 //
 // Start reading at the type Service. A request takes these steps:
-//  1. The Service changes the cursors and leases. The type "table" holds them in memory.
-//  2. The type "journal" appends these changes to the commit log, in an internal record called a state record.
-//  3. The client gets its response when the log has committed that record.
+//  1. Package permit decides what the request may get, as it does for pulls (permit.go).
+//  2. The Service changes the cursors and leases. The type "table" holds them in memory.
+//  3. The type "journal" appends these changes to the commit log, in an internal record called a state record.
+//  4. The client gets its response when the log has committed that record.
 //
 // The type "polls" holds the pop requests that wait for a message (long polls).
 //

@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"net/netip"
 
+	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -49,7 +50,7 @@ func (s *Service) eventOf(kind EventKind, k key, l lease) Event {
 // traceEnd reports the end of a lease.
 func (s *Service) traceEnd(kind EventKind, k key, l lease) {
 	if s.traces(k.name) {
-		s.d.Trace(s.eventOf(kind, k, l))
+		s.d.Traces.Add(s.eventOf(kind, k, l))
 	}
 }
 
@@ -63,11 +64,11 @@ func (s *Service) traceDelivered(r *request, messages []protocol.PoppedMessage) 
 		h := &m.Handle
 		e := s.eventOf(Delivered, key{name{r.group, h.StoredTopic(r.base(), r.topic)}, h.QueueID}, lease{offset: h.Offset, popTime: h.PopTime, redeliveries: m.Redeliveries})
 		e.Client = client
-		s.d.Trace(e)
+		s.d.Traces.Add(e)
 	}
 }
 
 // ReadMessage appends the record of the message of an event to dst, or nothing if the store does not have it any more. It may block.
-func (s *Service) ReadMessage(dst []byte, e *Event) ([]byte, error) {
-	return s.readOne(dst, key{name{e.Group, e.Topic}, e.QueueID}, e.Offset)
+func (e *Event) ReadMessage(st *store.Store, dst []byte) ([]byte, error) {
+	return readReserved(st, dst, key{name{e.Group, e.Topic}, e.QueueID}, e.Offset, nil)
 }

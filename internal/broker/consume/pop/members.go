@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/broadcast"
+	"github.com/goddard-mq/goddard/internal/broker/consume/permit"
 	"github.com/goddard-mq/goddard/internal/broker/deferred/redelivery"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -39,23 +40,6 @@ func (n name) base() string {
 // separate, internal group. If n.group is such an internal group, both the real group and the member must exist.
 func (s *Service) groupExists(n name) bool {
 	return s.hasGroup(n.base()) && (n.base() == n.group || s.d.Broadcast.Label(n.group) != "")
-}
-
-// isPaused reports whether an operator has paused the consumer that sent the request r. An operator can name the
-// consumer by its client id or by its IP address.
-func (s *Service) isPaused(r *request) bool {
-	g := s.d.Groups.Get(r.base())
-	// Never pause a NOTIFICATION request (!r.takes) that has no client id. Such a request only asks whether there are
-	// messages, and a proxy sends it for many clients at once. If the proxy's IP address matched a pause, all these
-	// clients would stall.
-	if !g.HasPausedMembers() || (r.member.MemberID == "" && !r.takes) {
-		return false
-	}
-	addr := r.client
-	if addr == "" {
-		addr = r.peer.String()
-	}
-	return g.Pauses(r.member.MemberID, addr)
 }
 
 const (
@@ -87,7 +71,7 @@ var errNotStarted = errors.New("the member has not started yet")
 // name. admitMember replaces p.group with that name. For a new member of such a group, it blocks until the member and
 // the offsets at which it starts are saved.
 func (s *Service) admitMember(p *poll, c settings, expression string) error {
-	p.paused = s.isPaused(p.request)
+	p.paused = permit.IsPaused(c.group, p.request)
 	if !c.group.DeliversToAll() {
 		return nil
 	}
@@ -141,7 +125,7 @@ func (s *Service) startMember(r *request, c settings, sinceMillis int64) error {
 	// A classic client does not say when it began, so only the other broker groups know what it is owed in a new topic.
 	// Each member waits for their answers, because they may also bring its predecessor.
 	for id := range min(c.topic.ReadQueueNums, protocol.MaxQueues) {
-		if start, ok := s.d.StartOffset(n.topic, n.group, id); ok && r.member.MemberSince == 0 {
+		if start, ok := s.d.NewQueues.StartOffset(n.topic, n.group, id); ok && r.member.MemberSince == 0 {
 			starts[key{n, id}] = start
 		}
 	}
@@ -220,9 +204,10 @@ func (s *Service) StartMember(ctx context.Context, h *protocol.ConsumeModeHeader
 //     keeps separate offsets for each client. For example, a new client appears on the same host. The broker may assume
 //     that the old client has restarted, and give its offsets to the new one.
 func (s *Service) outdated(p *poll) bool {
+	g := s.d.Groups.Get(p.base())
 	isMember := p.label != ""
-	return p.paused != s.isPaused(p.request) ||
-		isMember != s.d.Groups.Get(p.base()).DeliversToAll() ||
+	return p.paused != permit.IsPaused(g, p.request) ||
+		isMember != g.DeliversToAll() ||
 		(isMember && !s.d.Broadcast.Serves(p.group, p.member.MemberID))
 }
 

@@ -89,10 +89,8 @@ func (s *Service) initial(k key, mode int32) int64 {
 		first == 0 && s.d.Config().StartInMemory && s.d.Store.Recent(k.topic, k.id, 0) {
 		return first
 	}
-	if s.d.StartOffset != nil {
-		if start, ok := s.d.StartOffset(k.topic, k.group, k.id); ok {
-			return start
-		}
+	if start, ok := s.d.NewQueues.StartOffset(k.topic, k.group, k.id); ok {
+		return start
 	}
 	return max(end-1, first)
 }

@@ -8,7 +8,7 @@ import (
 	"errors"
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
-	"github.com/goddard-mq/goddard/internal/broker/consume/grouprate"
+	"github.com/goddard-mq/goddard/internal/broker/consume/permit"
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -37,13 +37,13 @@ func (s *Service) position(k key, r *request, c settings) (offset int64, again, 
 }
 
 // hasMessages reports whether a pop would find a message, before filtering.
-func (s *Service) hasMessages(p *poll, c settings) bool {
-	if s.d.Divider.Waits(c.group) {
-		p.pause = split.Pause
+func (s *Service) hasMessages(p *poll, c settings, grant *permit.Grant) bool {
+	if grant.Verdict != permit.Allowed {
+		p.pause = grant.RetryAfter
 		return false
 	}
-	if s.d.Rates.Limits(p.base()) {
-		return s.allowance(p, c, protocol.MaxPopMessages) > 0
+	if grant.HasRate {
+		return grant.Count > 0
 	}
 	for from := range s.sources(p.request, c) {
 		if s.backlog(from, p.request, c) == 0 {
@@ -71,18 +71,6 @@ func (s *Service) backlog(from source, r *request, c settings) int64 {
 		return 0
 	}
 	return max(end-offset, 0)
-}
-
-// allowance returns how many of the wanted messages the rate of a group allows, or 0 without a backlog. It sets p.pause.
-func (s *Service) allowance(p *poll, c settings, want int) (n int) {
-	var backlog int64
-	for from := range s.sources(p.request, c) {
-		backlog += s.backlog(from, p.request, c)
-	}
-	if backlog > 0 {
-		n, p.pause = s.d.Rates.Allow(p.base(), grouprate.Queue{Topic: p.topic, ID: p.queueID}, backlog, want)
-	}
-	return n
 }
 
 // Peek returns the records of messages that were not popped yet, and how many others there are. It may block while it reads the disk.

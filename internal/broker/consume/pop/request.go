@@ -8,6 +8,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/consume/permit"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/nametable"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
@@ -227,8 +228,8 @@ func (s *Service) serve(p *poll, kind, expression string) {
 		p.end(err)
 		return
 	}
+	s.d.Permits.Asked(c.group, p.request, p.topic)
 	if !p.paused {
-		s.d.Divider.Asked(c.group, p.topic)
 		s.notePop(p.base(), p.deadline)
 	}
 	if p.starts && p.label == "" {
@@ -278,18 +279,21 @@ func (s *Service) try(p *poll) outcome {
 	}
 	p.pause = 0
 	c, err := s.check(p.request, s.d.Groups.Get)
-	switch {
-	case err != nil:
+	if err != nil {
 		p.end(err)
 		return answered
-	case s.outdated(p):
+	}
+	if s.outdated(p) {
 		p.end(nil)
 		return answered
-	case p.paused:
+	}
+	grant := s.decide(p, c)
+	switch {
+	case grant.Verdict == permit.Paused:
 		return nothing
 	case p.notified == nil:
-		return s.take(p, c)
-	case s.hasMessages(p, c):
+		return s.take(p, c, grant)
+	case s.hasMessages(p, c, &grant):
 		p.notified(true, nil)
 		return answered
 	}

@@ -11,10 +11,12 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/consume/broadcast"
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
-	"github.com/goddard-mq/goddard/internal/broker/consume/grouprate"
+	"github.com/goddard-mq/goddard/internal/broker/consume/newqueue"
+	"github.com/goddard-mq/goddard/internal/broker/consume/permit"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/retry"
+	"github.com/goddard-mq/goddard/internal/broker/table/stats"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -28,24 +30,24 @@ const Kind = "pop"
 // Deps holds the dependencies of a Service. The Service calls the functions each time it needs their values, so the
 // values may change.
 type Deps struct {
-	Logger  *slog.Logger
-	FS      vfs.FS
-	Root    string // the data directory
-	Topics  *topic.Table
-	Groups  *group.Table
-	Members *group.Members
-	Offsets *offset.Table
-	Retries *retry.Owners
-	Store   *store.Store
-	Rates   *grouprate.Limiter
-	Divider *split.Divider // nil if there are no consumer lanes
-	// StartOffset, if set, returns where an existing group starts in a new queue. It may block.
-	StartOffset func(topic, group string, queue int32) (int64, bool)
-	Broadcast   *broadcast.Service
-	Log         Log
-	Config      func() *Config
-	Broker      func() Broker
-	Now         func() int64 // returns the current time in Unix milliseconds
+	Logger    *slog.Logger
+	FS        vfs.FS
+	Root      string // the data directory
+	Topics    *topic.Table
+	Groups    *group.Table
+	Members   *group.Members
+	Offsets   *offset.Table
+	Retries   *retry.Owners
+	Store     *store.Store
+	Stats     *stats.Set
+	Permits   *permit.Rules
+	Divider   *split.Divider // nil if there are no consumer lanes
+	NewQueues *newqueue.Starter
+	Broadcast *broadcast.Service
+	Log       Log
+	Config    func() *Config
+	Broker    func() Broker
+	Now       func() int64 // returns the current time in Unix milliseconds
 	// Refusal returns the reason why the broker cannot change the POP state now, or nil if it can.
 	Refusal func() *protocol.Error
 	// StoresHolders reports whether the cluster's data format allows storing which client holds a lease. It may
@@ -53,13 +55,16 @@ type Deps struct {
 	StoresHolders func() bool
 	// Filter returns the filter of a subscription, or nil if all messages match.
 	Filter func(group, topic, kind, expression string) (store.Filter, error)
-	// Delivered counts the messages that a group has popped. It must not block.
-	Delivered func(group, topic string, messages, bytes int)
 	// Copied counts a message that was copied to a retry or dead-letter topic. It must not block.
 	// failed is false if the copy is neither a further attempt nor a dead letter, as for a forwarded message.
 	Copied func(group, topic string, m *store.Message, failed bool)
-	// Trace receives the trace events of topics that have the attribute trace=true. It must not block.
-	Trace func(Event)
+	Traces Traces
+}
+
+// Traces receives the events of topics that have the attribute trace=true. poptrace.Recorder implements it.
+type Traces interface {
+	// Add must not block.
+	Add(Event)
 }
 
 // Broker describes the broker in which a Service runs.

@@ -11,9 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
+	"github.com/goddard-mq/goddard/internal/broker/consume/permit"
 	"github.com/goddard-mq/goddard/internal/broker/deferred/redelivery"
-	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -40,8 +39,9 @@ type taking struct {
 	byKey      bool // see request.ordersByKey
 	*buffers
 
-	settings *group.Config
-	waits    bool // a queue waits for a cut-over of consumer lanes
+	grant permit.Grant
+	// retryAfter is not 0 if a queue has held messages back, for example during a cut-over of consumer lanes.
+	retryAfter time.Duration
 }
 
 // buffers is the memory that an attempt reads into.
@@ -59,7 +59,7 @@ func (b *buffers) release() {
 }
 
 // take tries to take messages. The pop is answered when their leases are committed, so that its handles are valid at every later master.
-func (s *Service) take(p *poll, c settings) outcome {
+func (s *Service) take(p *poll, c settings, grant permit.Grant) outcome {
 	if err := s.admitPop(); err != nil {
 		p.end(err)
 		return answered
@@ -70,24 +70,20 @@ func (s *Service) take(p *poll, c settings) outcome {
 	defer t.buffers.release()
 	t.result.PopTime, t.result.InvisibleTime = now, p.invisible
 	t.result.ReviveQueue = p.reviveQueue()
-	t.settings = c.group
-	t.allowed = p.limit
-	limited := s.d.Rates.Limits(p.base())
-	if limited {
-		t.allowed = s.allowance(p, c, p.limit)
+	t.grant = grant
+	t.allowed = grant.Count
+	if grant.Verdict == permit.Limited {
+		p.pause = grant.RetryAfter
 	}
 	var repeated *queue
 	if t.byKey = p.ordersByKey(c); t.byKey {
 		t.demand.attempt, repeated = "", s.repeatedIn(p.request) // the id stands for one key, not for all leases of the queue
 	}
+	// A pop that is held back visits its queues, too. That starts the group in them, and counts the waiting messages.
 	failed := t.takeFromAll(c, repeated)
-	if limited {
-		s.d.Rates.Delivered(p.base(), len(t.result.Messages))
-	}
+	t.grant.Delivered(len(t.result.Messages))
 	s.saveMoved()
-	if t.waits {
-		p.pause = split.Pause
-	}
+	p.pause = max(p.pause, t.retryAfter)
 	switch {
 	case len(t.result.Messages) > 0:
 	case t.noMemory && p.exceedsMaxBytes(p.memory.Missing()):
@@ -118,7 +114,7 @@ func (s *Service) take(p *poll, c settings) outcome {
 			p.end(err)
 			return
 		}
-		s.d.Delivered(p.base(), p.topic, len(t.result.Messages), len(t.result.Body))
+		s.d.Stats.Get(p.base(), p.topic, len(t.result.Messages), len(t.result.Body))
 		s.traceDelivered(p.request, t.result.Messages)
 		p.done(&t.result, nil)
 	}))
@@ -259,8 +255,8 @@ func (s *Service) spareLocked(q *queue) int {
 
 // read reads messages and leases them. It returns the cursor. q.reading is held, so no other pop moves the cursor.
 func (t *taking) read(q *queue, from source) (cursor int64, err error) {
-	if t.d.Divider.Waits(t.settings) { // not even the messages of an ordered queue are delivered again
-		t.waits = true
+	if wait := t.grant.Recheck(); wait > 0 { // not even the messages of an ordered queue are delivered again
+		t.retryAfter = wait
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		return q.cursor, nil
@@ -311,9 +307,9 @@ func (t *taking) readFresh(from source, cursor int64, count int) (next int64, er
 	r := store.ReadRequest{Topic: from.topic, QueueID: from.id, Offset: cursor, MaxCount: count, Filter: t.filterFor(from), FilterTime: maxScan, Memory: t.memory}
 	for began := time.Now(); ; {
 		var res store.ReadResult
-		var waits bool
-		t.records, res, waits = t.d.Divider.Read(t.d.Store, t.records[:0], t.settings, &r)
-		t.waits = t.waits || waits
+		var wait time.Duration
+		t.records, res, wait = t.grant.Read(t.records[:0], &r)
+		t.retryAfter = max(t.retryAfter, wait)
 		t.skipPurgedRetries(from, 0)
 		switch {
 		case res.Status == store.Unreadable:
@@ -340,24 +336,24 @@ func unreadable(k key, offset int64, err error) error {
 
 // readOne appends the record at an offset to dst, or nothing if the store does not have the message any more.
 func (s *Service) readOne(dst []byte, k key, offset int64) ([]byte, error) {
-	return s.readReserved(dst, k, offset, nil)
+	return readReserved(s.d.Store, dst, k, offset, nil)
 }
 
 // readReserved is readOne, and adds the record to memory first.
-func (s *Service) readReserved(dst []byte, k key, offset int64, memory *budget.Reservation) ([]byte, error) {
-	read, res := s.d.Store.Read(dst, &store.ReadRequest{Topic: k.topic, QueueID: k.id, Offset: offset, MaxCount: 1, Inspection: true, Memory: memory})
+func readReserved(st *store.Store, dst []byte, k key, offset int64, memory *budget.Reservation) ([]byte, error) {
+	read, res := st.Read(dst, &store.ReadRequest{Topic: k.topic, QueueID: k.id, Offset: offset, MaxCount: 1, Inspection: true, Memory: memory})
 	switch {
 	case res.Status == store.Unreadable:
 		return dst, unreadable(k, offset, res.Err)
-	case offset >= res.Max && offset < s.d.Store.NextOffset(k.topic, k.id):
+	case offset >= res.Max && offset < st.NextOffset(k.topic, k.id):
 		return dst, protocol.Errorf(protocol.ServiceNotAvailable, "the messages of the last master are not confirmed yet")
-	case res.Status != store.Found || !s.isAt(read[len(dst):], k, offset): // a read passes over missing messages
+	case res.Status != store.Found || !isAt(read[len(dst):], k, offset): // a read passes over missing messages
 		return read[:len(dst)], nil
 	}
 	return read, nil
 }
 
-func (s *Service) isAt(record []byte, k key, offset int64) bool {
+func isAt(record []byte, k key, offset int64) bool {
 	var r message.Record
 	_, err := message.DecodeRecord(record, &r, false)
 	return err == nil && offsetOf(&r, k.topic) == offset
@@ -372,7 +368,7 @@ func (t *taking) readAgain(q *queue, from source, planned []lease) (err error) {
 		if size+len(t.body) >= maxResponse {
 			break
 		}
-		t.records, err = t.readReserved(t.records, from.key, l.offset, t.memory)
+		t.records, err = readReserved(t.d.Store, t.records, from.key, l.offset, t.memory)
 		if len(again) > 0 && errors.Is(err, budget.ErrNoMemory) {
 			break
 		}

@@ -20,12 +20,17 @@ func BroadcastGroup(group string) string { return group + protocol.BroadcastSuff
 // isBroadcast reports whether a name is a result of BroadcastGroup.
 func isBroadcast(group string) bool { return strings.HasSuffix(group, protocol.BroadcastSuffix) }
 
+// Queues is the part of store.Store that a Broadcast uses.
+type Queues interface {
+	QueueRange(topic string, queueID int32) (first, end int64)
+	Recent(topic string, queueID int32, offset int64) bool
+}
+
 // BroadcastOptions are the options of Broadcast. Functions are called at each use.
 type BroadcastOptions struct {
 	Offsets *Table
 	Online  func(group, client string) bool
-	// Begin returns the start offset in a queue if no progress is known.
-	Begin func(topic string, queue int32) int64
+	Queues  Queues
 	// A client is removed if it has not pulled for Expiry and is not connected, or if it has not pulled for MaxExpiry
 	// (broadcastOffsetExpireSecond, broadcastOffsetExpireMaxSecond).
 	Expiry, MaxExpiry func() time.Duration
@@ -101,7 +106,19 @@ func (b *Broadcast) Begin(p *Puller, asked int64) (offset int64, ok bool) {
 	if offset, ok := b.o.Offsets.Query(p.Topic, BroadcastGroup(p.Group), p.Queue); ok {
 		return offset, true
 	}
-	return b.o.Begin(p.Topic, p.Queue), true
+	return b.firstOffset(p.Topic, p.Queue), true
+}
+
+// firstOffset returns the offset at which a client starts to read a queue if no progress is known. That is 0 if the
+// queue is new, and otherwise the end of the queue.
+func (b *Broadcast) firstOffset(topic string, queue int32) int64 {
+	first, end := b.o.Queues.QueueRange(topic, queue)
+	// A queue is new if it still has message 0, and little has been written to the log since that message. For example,
+	// with 10 GB of memory and accessMessageInMemoryMaxRatio=40, the message must be within the last 4 GB of the log.
+	if first <= 0 && b.o.Queues.Recent(topic, queue, 0) {
+		return 0
+	}
+	return max(end, 0)
 }
 
 // Pulled records a pull of a client. Its progress in a queue never decreases.

@@ -36,7 +36,7 @@ func newBroadcastFixture(t *testing.T) *broadcastFixture {
 	}
 	f.Broadcast = NewBroadcast(BroadcastOptions{
 		Offsets: f.table, Online: func(_, client string) bool { return f.online[client] },
-		Begin:  func(string, int32) int64 { return 1000 },
+		Queues: oldQueues{},
 		Expiry: func() time.Duration { return 120 * time.Second }, MaxExpiry: func() time.Duration { return 300 * time.Second },
 		Now: func() time.Time { return f.now },
 	})
@@ -213,3 +213,9 @@ func TestProgressOfQueues(t *testing.T) {
 		t.Fatal(d)
 	}
 }
+
+// oldQueues are queues with 1,000 messages, of which none is recent.
+type oldQueues struct{}
+
+func (oldQueues) QueueRange(string, int32) (first, end int64) { return 0, 1000 }
+func (oldQueues) Recent(string, int32, int64) bool            { return false }

@@ -40,8 +40,6 @@ type Deps struct {
 	Topics   *topic.Table
 	Store    *store.Store
 	Settings func() Settings
-	// Read appends the record of the message of an event to dst, or nothing if the message is gone.
-	Read func(dst []byte, e *pop.Event) ([]byte, error)
 }
 
 // Settings are those of the broker.
@@ -165,7 +163,7 @@ func (r *Recorder) batch(events []pop.Event, settings *Settings) (*store.Message
 	for ; len(events) > 0 && events[0].Client == client && len(keys) < batchBytes; events = events[1:] {
 		var record message.Record
 		var err error
-		if buffer, err = r.d.Read(buffer[:0], &events[0]); err == nil && len(buffer) > 0 {
+		if buffer, err = events[0].ReadMessage(r.d.Store, buffer[:0]); err == nil && len(buffer) > 0 {
 			_, err = message.DecodeRecord(buffer, &record, false)
 		}
 		if err != nil {
