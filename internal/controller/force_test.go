@@ -46,7 +46,7 @@ func TestDamagedBrokerAlone(t *testing.T) {
 	damage := protocol.SuspectDamage + " at offset 7"
 	for _, test := range []struct {
 		situation string
-		suspect   string
+		suspect   protocol.Suspicion
 		others    []*Replica
 		elected   bool
 	}{

@@ -35,7 +35,7 @@ const (
 	maxRequest     = 64 << 10 // bytes. Brokers and tools send less
 )
 
-var errOtherCluster = &protocol.Error{Code: protocol.ControllerNotLeader, Remark: protocol.OtherCluster}
+var errOtherCluster = &protocol.Error{Code: protocol.ControllerNotLeader, Remark: string(protocol.MarkOtherCluster)}
 
 // ofThisCluster returns a handler that refuses requests from the brokers of another cluster. A broker sends its
 // cluster's id with its requests. Without this check, a controller that was started with another cluster's data

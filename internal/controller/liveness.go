@@ -174,9 +174,9 @@ func (l *Liveness) Heard(now time.Time, group string, id int64, h Heartbeat) {
 // LostData checks whether a broker that registers has lost confirmed messages. It returns the reason if the broker's
 // log, which ends at logEnd, is too short, and otherwise "". This detects a broker that was restored from a backup that
 // was made while its last registered process ran.
-func (l *Liveness) LostData(group string, id, logEnd int64) string {
+func (l *Liveness) LostData(group string, id, logEnd int64) protocol.Suspicion {
 	if c := l.brokers[brokerKey{group, id}]; c != nil && c.Confirmed > logEnd {
-		return fmt.Sprintf("its log ends at %d, but messages up to %d were confirmed", logEnd, c.Confirmed)
+		return protocol.SuspectShortLog(logEnd, c.Confirmed)
 	}
 	return ""
 }
@@ -538,7 +538,7 @@ func (l *Liveness) allLostMemory(now time.Time, g *Group) *Elect {
 	var members []*Replica
 	for _, id := range g.InSync {
 		r := g.Replica(id)
-		if r == nil || r.Suspect != protocol.SuspectMemory || !l.Alive(now, g, r) {
+		if r == nil || r.Suspect.Kind() != protocol.LostMemory || !l.Alive(now, g, r) {
 			return nil
 		}
 		members = append(members, r)
@@ -552,7 +552,7 @@ func (l *Liveness) allLostMemory(now time.Time, g *Group) *Elect {
 	return &Elect{Group: g.Name, Epoch: g.Epoch, Master: best.ID, Lossy: true}
 }
 
-// damagedAlone handles a group that has only one broker, whose log is damaged. It returns the event that elects this
+// damagedAlone handles a group that has only one broker, whose store is damaged. It returns the event that elects this
 // broker. No other broker has the missing messages, so the broker continues without them, as it would without a
 // controller. In all other cases damagedAlone returns nil.
 func (l *Liveness) damagedAlone(now time.Time, g *Group) *Elect {
@@ -560,7 +560,7 @@ func (l *Liveness) damagedAlone(now time.Time, g *Group) *Elect {
 		return nil
 	}
 	r := g.Replicas[0]
-	if !strings.HasPrefix(r.Suspect, protocol.SuspectDamage) || !l.Alive(now, g, r) {
+	if r.Suspect.Kind() != protocol.DamagedStore || !l.Alive(now, g, r) {
 		return nil
 	}
 	return &Elect{Group: g.Name, Epoch: g.Epoch, Master: r.ID, Lossy: true}

@@ -43,7 +43,7 @@ func (e *election) kill(ids ...int64) {
 // restart lets a broker register again. Its new process has sent no heartbeat.
 func (e *election) restart(id int64) { e.g.Replica(id).Registration++ }
 
-func (e *election) suspect(reason string, ids ...int64) {
+func (e *election) suspect(reason protocol.Suspicion, ids ...int64) {
 	for _, id := range ids {
 		e.g.Replica(id).Suspect = reason
 	}

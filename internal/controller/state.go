@@ -131,7 +131,7 @@ type Replica struct {
 	Server string `json:"server"`
 	// Suspect is the reason why the broker may have lost messages, or "" if there is none. It normally prevents the
 	// broker's election as master. Only members of the in-sync set keep this mark (see Group.clearSuspects).
-	Suspect string `json:"suspect"`
+	Suspect protocol.Suspicion `json:"suspect"`
 	// Epoch is the newest epoch that the broker had on its disk when it registered.
 	Epoch int32 `json:"epoch"`
 	// LogEnd is the offset at which the broker's log ended when it registered.
@@ -392,7 +392,7 @@ type Register struct {
 	//
 	// Counting the starts would not be enough: a restored broker could reach the expected count just by starting again.
 	Previous []string
-	Suspect  string
+	Suspect  protocol.Suspicion
 	Epoch    int32
 	LogEnd   int64
 	// Server is the id of the server on which the broker runs, written in base 36, or "" if that is unknown. A server

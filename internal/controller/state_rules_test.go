@@ -82,7 +82,7 @@ func TestRefusedEventsChangeNothing(t *testing.T) {
 		"a long address":          register(func(e *Register) { e.Addr = long + ":1" }),
 		"a long instance":         register(func(e *Register) { e.Instance = long }),
 		"a long server":           register(func(e *Register) { e.Server = long }),
-		"a long suspicion":        register(func(e *Register) { e.Suspect = long }),
+		"a long suspicion":        register(func(e *Register) { e.Suspect = protocol.Suspicion(long) }),
 		"too many processes":      register(func(e *Register) { e.Previous = make([]string, maxPrevious+1) }),
 		"a negative epoch":        register(func(e *Register) { e.Epoch = -1 }),
 		"a negative log end":      register(func(e *Register) { e.LogEnd = -1 }),

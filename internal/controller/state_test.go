@@ -15,7 +15,7 @@ import (
 // suspect brokers.
 func TestState(t *testing.T) {
 	t.Parallel()
-	register := func(id int64, instance, suspect string, logEnd int64, previous ...string) Event {
+	register := func(id int64, instance string, suspect protocol.Suspicion, logEnd int64, previous ...string) Event {
 		return Event{Register: &Register{Group: "g", ID: id, Addr: instance[:1] + ":1", Instance: instance, Previous: previous, Suspect: suspect, LogEnd: logEnd}}
 	}
 	alter := func(master int64, epoch, setEpoch int32, registrations map[int64]int64, set ...int64) Event {

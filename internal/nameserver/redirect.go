@@ -209,7 +209,7 @@ func (r *redirector) wrapQuery(handle router.HandlerFunc) router.HandlerFunc {
 		//   - A query that explicitly asks for the brokers that are registered here (OwnBrokersField).
 		//   - A query that another name server has already forwarded. Otherwise two clusters that redirect to each
 		//     other would pass it back and forth forever.
-		if !applies || req.Fields.Text(protocol.OwnBrokersField) != "" || req.Remark == router.ForwardedMark {
+		if !applies || req.Fields.Text(protocol.OwnBrokersField) != "" || router.IsForwarded(req) {
 			return handle(x)
 		}
 		if r.waiting.Add(1) > maxRedirected {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/replica/replication"
 	"github.com/goddard-mq/goddard/internal/controller"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 const groupName = "g"
@@ -85,7 +86,7 @@ type broker struct {
 	registration int64 // of the process
 	instance     string
 	known        string // with an old disk: the last process that the controller knows
-	suspect      string
+	suspect      protocol.Suspicion
 	replica      *replication.Replica // nil until the controller has admitted the process
 	changed      bool                 // the role has to change
 	led          bool                 // the process has been master

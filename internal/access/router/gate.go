@@ -150,7 +150,7 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 		return g.translate(x, r)
 	}
 	req := &x.Request
-	forwarded := req.Remark == ForwardedMark
+	forwarded := IsForwarded(req)
 	fields := req.Fields
 	if identityInHeader || forwarded {
 		fields = withoutCaller(fields)
@@ -202,7 +202,10 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 
 // ForwardedMark is the remark of a request that a replica has forwarded to its master. A request with this remark
 // is never forwarded again.
-const ForwardedMark = "forwarded by a replica"
+const ForwardedMark = string(protocol.MarkForwarded)
+
+// IsForwarded reports whether a request has the ForwardedMark. Any client can set it, so it proves nothing about the sender.
+func IsForwarded(req *remoting.Command) bool { return protocol.MarkForwarded.Matches(req.Remark) }
 
 // These are the header fields in which a forwarded request carries the identity of its original caller.
 const (
@@ -240,7 +243,7 @@ func (g *Gate) caller(x *remoting.Exchange) (c Caller, identityInHeader bool) {
 		return Caller{Addr: o.Addr, HasKey: o.HasKey, Relayed: o.Unproven}, false
 	}
 	req := &x.Request
-	c = Caller{Addr: x.Conn.RemoteAddrPort(), Relayed: req.Remark == ForwardedMark}
+	c = Caller{Addr: x.Conn.RemoteAddrPort(), Relayed: IsForwarded(req)}
 	if certs := x.Conn.PeerCertificates(); len(certs) == 0 || g.Key == nil || !g.Key.In(certs) {
 		return c, false
 	}
@@ -321,7 +324,7 @@ func Signer(c signing.Credentials) func(*remoting.Command) *remoting.Command {
 		return nil
 	}
 	return func(req *remoting.Command) *remoting.Command {
-		if req.Remark == ForwardedMark {
+		if IsForwarded(req) {
 			return req
 		}
 		own := *req

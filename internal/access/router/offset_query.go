@@ -22,7 +22,7 @@ func GuardOffsetQuery(x *remoting.Exchange) *remoting.Exchange {
 	if x.Request.Code != protocol.QueryConsumerOffset || !IsJava4(&x.Request) {
 		return x
 	}
-	if x.Divert != nil || x.Request.Remark == ForwardedMark || isRelayed(x.Conn) {
+	if x.Divert != nil || IsForwarded(&x.Request) || isRelayed(x.Conn) {
 		return x
 	}
 	x.Observer = nil // It belongs to the previous request.

@@ -85,7 +85,7 @@ func (g *Gate) checkOrigin(x *remoting.Exchange, c Caller, r *route) error {
 	if x.Conn.Origin() == nil {
 		return nil
 	}
-	if r.Access.Action == Internal && !slices.Contains(ofCommands, r.Code) || r.Code == protocol.RelayConsumers || x.Request.Remark == ForwardedMark {
+	if r.Access.Action == Internal && !slices.Contains(ofCommands, r.Code) || r.Code == protocol.RelayConsumers || IsForwarded(&x.Request) {
 		return g.reportRefusal(c, r.codeName, protocol.Errorf(protocol.NoPermission,
 			"%s is a request between servers, which a listener does not serve: give servers the address of the name server's own port", r.codeName))
 	}

@@ -109,7 +109,7 @@ func (r *Router) ServeCommand(x *remoting.Exchange) {
 	}
 	// Remember which user this connection belongs to. Skip forwarded requests: a replica forwards the requests of many
 	// users over one connection, so that connection belongs to none of them.
-	if x.User != "" && x.Request.Remark != ForwardedMark {
+	if x.User != "" && !IsForwarded(&x.Request) {
 		x.Conn.SetUser(x.User)
 	}
 	if route.Pool == nil {

@@ -275,7 +275,7 @@ func TestMissingFilesAreReported(t *testing.T) {
 	}
 	broken.Store(false)
 	follower = startReplica(t, g.testController, follower.cfg, func(d *broker.Deps) { d.FS = disk })
-	g.registersAs(follower, role.DamagedAt(0))
+	g.registersAs(follower, protocol.SuspectDamageAt(0))
 	// Opening the broker again closes its connections.
 	follower.until("the follower is open again, and copies the log", func() bool { return follower.server.Broker().Probe().Store.LogEnd() > 0 })
 	master.until("the follower is back in the in-sync set", func() bool { return len(g.members()) == 2 })
@@ -321,7 +321,7 @@ func testDamagedMasterIsReplaced(t *testing.T) {
 		t.Fatal("the damage was not found")
 	}
 	g.elect(2, 1)
-	g.registersAs(only, role.DamagedAt(at))
+	g.registersAs(only, protocol.SuspectDamageAt(at))
 	only.until("the broker is open again, without the damage", func() bool { _, damaged := only.server.Broker().Probe().Store.Damage(); return !damaged })
 	g.accepts(next, "fifth message")
 	g.has(only, "first message", "second message", "fourth message", "fifth message")

@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker"
-	"github.com/goddard-mq/goddard/internal/broker/replica/role"
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
@@ -37,10 +37,10 @@ type testController struct {
 	set           protocol.SyncStateSet
 	addrs         map[int64]string
 	registrations map[int64]int64
-	suspect       map[int64]string // as the last process has registered
-	unreachable   map[int64]bool   // requests of these brokers get no response
-	held          bool             // the in-sync set does not change
-	old           bool             // it sends no registration numbers
+	suspect       map[int64]protocol.Suspicion // as the last process has registered
+	unreachable   map[int64]bool               // requests of these brokers get no response
+	held          bool                         // the in-sync set does not change
+	old           bool                         // it sends no registration numbers
 	ends          map[int64]int64
 	resignations  int
 
@@ -49,7 +49,7 @@ type testController struct {
 
 // startController starts a controller. Each of the functions may handle its requests before it does so.
 func startController(t testing.TB, before ...func(x *remoting.Exchange) (handled bool)) *testController {
-	c := &testController{t: t, addrs: map[int64]string{}, registrations: map[int64]int64{}, suspect: map[int64]string{}, unreachable: map[int64]bool{}, ends: map[int64]int64{}, before: before}
+	c := &testController{t: t, addrs: map[int64]string{}, registrations: map[int64]int64{}, suspect: map[int64]protocol.Suspicion{}, unreachable: map[int64]bool{}, ends: map[int64]int64{}, before: before}
 	l := testport.Listen(t)
 	c.addr = l.Addr().String()
 	s := remoting.NewServer(c, remoting.DefaultConfig())
@@ -324,7 +324,7 @@ func (g *replicaGroup) accepts(r *replica, body string) {
 // sendTo sends a message that the replica does not forward.
 func (g *replicaGroup) sendTo(r *replica, body string) answer {
 	r.Helper()
-	return r.callAt(r.addr, &remoting.Command{Code: protocol.SendMessageV2, Remark: role.ForwardedMark, Fields: sendExt(g.topic, nil).fields(), Body: []byte(body)})
+	return r.callAt(r.addr, &remoting.Command{Code: protocol.SendMessageV2, Remark: router.ForwardedMark, Fields: sendExt(g.topic, nil).fields(), Body: []byte(body)})
 }
 
 // bodies returns all messages that a replica has.
@@ -431,9 +431,9 @@ func (g *replicaGroup) acceptsAny(body string, replicas ...*replica) {
 }
 
 // registersAs waits until a replica has registered as suspect for a reason.
-func (g *replicaGroup) registersAs(r *replica, suspect string) {
+func (g *replicaGroup) registersAs(r *replica, suspect protocol.Suspicion) {
 	r.Helper()
-	r.until("the replica has registered as suspect: "+suspect, func() bool {
+	r.until("the replica has registered as suspect: "+string(suspect), func() bool {
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		return g.suspect[r.id] == suspect

@@ -135,7 +135,7 @@ func printReplicas(w io.Writer, g *protocol.GroupSyncState) error {
 			state = "runs, master"
 		}
 		if r.Suspect != "" {
-			state += ", may have lost messages: " + r.Suspect
+			state += ", may have lost messages: " + string(r.Suspect)
 		}
 		if r.Lacks != "" {
 			state += ", " + r.Lacks

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"regexp"
 	"strings"
+
+	"github.com/goddard-mq/goddard/internal/budget"
 )
 
 // Cause is a reason for a refusal that has no response code of its own. Test for it with errors.Is, which finds it both in the errors of this
@@ -24,10 +26,15 @@ const (
 	ErrNoRight        Cause = "has no permission to access"
 	ErrNeedsAdmin     Cause = "The request needs the role admin." // no entry could have permitted it
 	ErrAccessOff      Cause = "access control is off: start the server with --auth"
+	ErrConfined       Cause = "The user is confined to the namespace"
+	ErrACLException   Cause = "AclException" // only from RocketMQ with plain_acl.yml, as SYSTEM_ERROR
 )
 
 // UnknownUser returns the cause for an access key that names no user.
 func UnknownUser(name string) Cause { return Cause("User:" + name + " is not found") }
+
+// NoRightTo returns the cause for a missing right to one resource, such as "Group:g".
+func NoRightTo(resource string) Cause { return ErrNoRight + Cause(" "+resource) }
 
 // Causes of brokers.
 const (
@@ -40,6 +47,10 @@ const (
 	ErrViewFailed       Cause = "view message at"               // the message may exist, but cannot be read
 	ErrNothingToRetry   Cause = "look message by offset failed" // a consumer has sent back a message that is not there
 	ErrAttributeValue   Cause = "value is not"
+	ErrUnsupportedKey   Cause = "unsupported key: " // the name of an attribute follows
+	ErrNoMessageAt      Cause = "can not find message by the offset"
+	ErrQuota            Cause = QuotaRemark
+	ErrNoMemory         Cause = budget.Refusal
 )
 
 // Causes for which a transaction cannot be ended.

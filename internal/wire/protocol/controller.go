@@ -97,9 +97,9 @@ type RegisterReplicaRequest struct {
 	// the last one that the controller knows is missing, the broker has an old copy of its data.
 	PreviousInstances string `header:"previousInstances,omitempty"`
 
-	Suspect string `header:"suspect,omitempty"`   // why the broker may have lost data that it reported to a master
-	Epoch   int32  `header:"epoch,omitempty"`     // newest epoch on its disk
-	LogEnd  int64  `header:"maxOffset,omitempty"` // end of its commit log; 0: it has no messages
+	Suspect Suspicion `header:"suspect,omitempty"`   // why the broker may have lost data that it reported to a master
+	Epoch   int32     `header:"epoch,omitempty"`     // newest epoch on its disk
+	LogEnd  int64     `header:"maxOffset,omitempty"` // end of its commit log; 0: it has no messages
 	// Server is the id of the server, which can have brokers of several groups: that of its controller (see ControllerMetadata.Peers), or a random
 	// text if it has none.
 	Server string `header:"server,omitempty"`
@@ -108,15 +108,6 @@ type RegisterReplicaRequest struct {
 	Lease bool `header:"lease,omitempty"`
 	Formats
 }
-
-// Values of RegisterReplicaRequest.Suspect that controllers know.
-const (
-	// SuspectDamage is the beginning if records are missing in the broker's log.
-	SuspectDamage = "the commit log is damaged"
-	// SuspectMemory: the machine was restarted while the broker confirmed what was only in memory (ASYNC_FLUSH). If this is so for all members
-	// of the in-sync set, the one with the longest log is elected.
-	SuspectMemory = "memory"
-)
 
 // RegisterReplicaResponse is the header of the response to CONTROLLER_REGISTER_BROKER (1003). The body is the SyncStateSet.
 type RegisterReplicaResponse struct {
@@ -176,9 +167,9 @@ type ReplicaState struct {
 	BrokerName string `json:"brokerName"`
 
 	// As last reported by the broker. Goddard.
-	Epoch   int32  `json:"epoch,omitempty"`   // newest epoch on its disk
-	LogEnd  int64  `json:"logEnd,omitempty"`  // end of its commit log
-	Suspect string `json:"suspect,omitempty"` // why it may have lost messages that it has confirmed
+	Epoch   int32     `json:"epoch,omitempty"`   // newest epoch on its disk
+	LogEnd  int64     `json:"logEnd,omitempty"`  // end of its commit log
+	Suspect Suspicion `json:"suspect,omitempty"` // why it may have lost messages that it has confirmed
 	// Lacks describes what the broker lacks, although it is in sync and another replica has it.
 	Lacks string `json:"lacks,omitempty"`
 
@@ -227,9 +218,6 @@ type ApplyBrokerIDResponse struct {
 // ControllerClusterField is a field of all requests of a Goddard broker to the controllers of its server: the id of their cluster. Controllers of
 // another cluster refuse them. Another one can answer at the same address if its server was started with an empty or a wrong data directory.
 const ControllerClusterField = "controllerCluster"
-
-// OtherCluster is the remark of the response, with code 2007.
-const OtherCluster = "the controller belongs to another cluster than the broker"
 
 // ControllerRaftHeader is the header of CONTROLLER_RAFT_MESSAGE (900101, Goddard only), a oneway request with a raft message as
 // its body.

@@ -70,7 +70,7 @@ func (c *Connections) Disconnect(conn *remoting.Conn) {
 
 // mayBeAway reports whether a request can come from a member that is away, and that will not send a heartbeat soon.
 func (c *Connections) mayBeAway(x *remoting.Exchange) bool {
-	if !c.Members.AnyAway() || x.Request.Remark == router.ForwardedMark || x.Conn.PeerIsGoddard() {
+	if !c.Members.AnyAway() || router.IsForwarded(&x.Request) || x.Conn.PeerIsGoddard() {
 		return false
 	}
 	return !c.Members.Confirmed(ConnPeer{x.Conn})

@@ -15,7 +15,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/pop"
 	"github.com/goddard-mq/goddard/internal/broker/consume/pop/clientclock"
 	"github.com/goddard-mq/goddard/internal/broker/handler"
-	"github.com/goddard-mq/goddard/internal/broker/replica/role"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -37,7 +36,7 @@ func (h PopHandler) identify(x *remoting.Exchange, group string, member *protoco
 	if member.MemberID == "" {
 		member.MemberID = h.Members.Consumers(group).OnConn(x.Conn.ID())
 	}
-	if *addr == "" && x.Request.Remark == role.ForwardedMark {
+	if *addr == "" && router.IsForwarded(&x.Request) {
 		*addr = h.Gate.Caller(x).Addr.String()
 	}
 }
@@ -65,7 +64,7 @@ func (c popConn) Gone() bool     { return c.conn.Closed() || c.conn.Backlogged()
 const forwardedPollTime = 1000
 
 func limitForwarded(x *remoting.Exchange, bornTime, pollTime *int64) {
-	if x.Request.Remark == role.ForwardedMark && *pollTime > forwardedPollTime {
+	if router.IsForwarded(&x.Request) && *pollTime > forwardedPollTime {
 		*bornTime, *pollTime = 0, forwardedPollTime
 	}
 }

@@ -56,7 +56,7 @@ func (h *PullHandler) serve(x *remoting.Exchange, inline bool) (*remoting.Comman
 	if err := req.Decode(x.Request.Fields); err != nil {
 		return nil, err
 	}
-	if x.Request.Remark == router.ForwardedMark {
+	if router.IsForwarded(&x.Request) {
 		req.SuspendTimeout = min(req.SuspendTimeout, forwardedPollTime)
 	}
 	h.Connections.recognizeConsumer(x, &req.PullRequest)

@@ -16,6 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Saved is what a replica of a group with a controller must know after a restart: config/replica.json.
@@ -28,7 +29,7 @@ type Saved struct {
 	// Memory: the broker runs, or was killed, and has reported records that may be only in memory (ASYNC_FLUSH).
 	Memory bool `json:"memory"`
 	// Suspect is why messages may be missing that the broker has confirmed. It is "" from the moment the controller has admitted the broker.
-	Suspect string `json:"suspect"`
+	Suspect protocol.Suspicion `json:"suspect"`
 	// End is where the log must end, a physical offset: what follows is being removed. -1: the whole log is. 0: nothing is.
 	End int64 `json:"end"`
 	// Old: with End -1, the master had the same messages and has removed them.

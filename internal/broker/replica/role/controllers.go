@@ -147,7 +147,7 @@ func (f *failover) registered(resp *remoting.Command) (admitted bool, err error)
 		return false, fmt.Errorf("decode the response to CONTROLLER_REGISTER_BROKER: %w", err)
 	}
 	if resp.Code == protocol.ControllerBrokerIDInvalid && r.Instance != "" {
-		f.suspect, f.previous = "its data is from an old backup or a copy", appendInstance(f.previous, r.Instance)
+		f.suspect, f.previous = protocol.SuspectOldData, appendInstance(f.previous, r.Instance)
 		f.log.Warn("this broker has started with older data than before", "reason", resp.Remark)
 		return false, nil
 	}
@@ -160,7 +160,7 @@ func (f *failover) registered(resp *remoting.Command) (admitted bool, err error)
 	}
 	if r.Suspect {
 		f.unreachable.Failed(f.log, slog.LevelWarn, "this broker may have lost messages that it has confirmed, and waits until the other brokers of the group continue without it",
-			"reason", f.suspect)
+			"reason", string(f.suspect))
 		return false, nil
 	}
 	f.unreachable.Resolved(f.log, "registered with the controllers")
@@ -282,7 +282,7 @@ func (f *failover) heartbeat(ctx context.Context, addr string, sinceResponse tim
 		f.fail(&ReopenError{Reason: "the controller does not know this broker any longer"})
 		return true
 	case resp.Code != protocol.Success:
-		if resp.Remark == protocol.OtherCluster {
+		if protocol.MarkOtherCluster.Matches(resp.Remark) {
 			f.foreign.Failed(f.log, slog.LevelWarn, "the controller of a server belongs to another cluster: it was probably started with a wrong data directory", "addr", addr)
 		}
 		return true

@@ -8,7 +8,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
@@ -51,7 +50,7 @@ type failover struct {
 	previous string
 	// suspect is the reason why this broker may have lost messages that it had confirmed, or "" if there is none. A
 	// broker with such a reason is called suspect.
-	suspect string
+	suspect protocol.Suspicion
 	// asyncFlush is true if this broker confirms messages before they are on disk (ASYNC_FLUSH).
 	asyncFlush bool
 	// partialAcks is true with the setting allAckInSyncStateSet=false. A master may then acknowledge a message before
@@ -200,7 +199,7 @@ func (f *failover) open(
 	if fault := f.epochs.Damage(); fault != nil {
 		f.log.Error("the file with the epochs of the log was damaged, and is written again; "+
 			"this broker is not elected until it has compared its log with the master's", "err", fault)
-		f.suspect = cmp.Or(f.suspect, protocol.SuspectDamage+", or the list of its epochs")
+		f.suspect = cmp.Or(f.suspect, protocol.SuspectEpochFile)
 		if err := f.identity.Save(func(s *replication.Saved) { s.Suspect = f.suspect }); err != nil {
 			return err
 		}
@@ -265,14 +264,8 @@ func groupTiming() replication.Timing {
 // damaged is called when the store, while it opens, finds that records are missing from the log at the given offset. It
 // records in config/replica.json that this broker may have lost messages. It implements store.Group.Damaged.
 func (f *failover) damaged(offset int64) error {
-	f.suspect = cmp.Or(f.suspect, DamagedAt(offset))
+	f.suspect = cmp.Or(f.suspect, protocol.SuspectDamageAt(offset))
 	return f.identity.Save(func(s *replication.Saved) { s.Suspect = f.suspect })
-}
-
-// DamagedAt returns a text which says that the log is damaged at the given physical offset. A broker reports this
-// text to the controllers as the reason why it may have lost messages.
-func DamagedAt(offset int64) string {
-	return fmt.Sprintf("%s at offset %d", protocol.SuspectDamage, offset)
 }
 
 func (f *failover) logOpened() error {
@@ -288,7 +281,7 @@ func (f *failover) logOpened() error {
 	// the epoch file. So if the epoch file has the newer epoch, a Java broker has used the store.
 	if e := f.epochs.All(); len(e) > 0 && e[len(e)-1].Number > newest {
 		newest = e[len(e)-1].Number
-		f.suspect = cmp.Or(f.suspect, "its newest epoch is not known to it")
+		f.suspect = cmp.Or(f.suspect, protocol.SuspectUnknownEpoch)
 	}
 	return f.identity.Save(func(s *replication.Saved) {
 		s.Epoch = newest
@@ -302,7 +295,7 @@ func (f *failover) start() error {
 	f.damage.opened.Store(true)
 	f.attachMirror()
 	if err := f.state.Unapplied(); err != nil {
-		f.suspect = cmp.Or(f.suspect, unappliedSuspect(err))
+		f.suspect = cmp.Or(f.suspect, protocol.SuspectTables(err))
 	}
 	return nil
 }

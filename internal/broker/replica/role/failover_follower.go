@@ -29,8 +29,8 @@ func (f *failover) membership() *replication.Membership {
 		Lost:     f.lostLog,
 		Truncate: f.truncate,
 		Replace: func(old bool) error {
-			reason := "it has to copy the whole log of the master"
-			err := &ReopenError{Reason: reason, truncate: true, end: -1, tooFarBehind: old, suspect: reason}
+			const reason = protocol.SuspectReplacedLog
+			err := &ReopenError{Reason: string(reason), truncate: true, end: -1, tooFarBehind: old, suspect: reason}
 			f.fail(err)
 			return err
 		},
@@ -103,7 +103,7 @@ func (f *failover) unusable() error {
 	if err == nil {
 		return nil
 	}
-	suspect := ""
+	var suspect protocol.Suspicion
 	if f.asyncFlush {
 		suspect = protocol.SuspectMemory
 	}
@@ -112,11 +112,11 @@ func (f *failover) unusable() error {
 
 // damagedFrom returns the error with which this broker removes its log from a damaged record on.
 func (f *failover) damagedFrom(offset int64) error {
-	return f.copyAgain(offset, "its log is damaged", DamagedAt(offset))
+	return f.copyAgain(offset, "its log is damaged", protocol.SuspectDamageAt(offset))
 }
 
 // copyAgain returns the error with which this broker removes its log from an offset on. See ReopenError.
-func (f *failover) copyAgain(offset int64, reason, suspect string) error {
+func (f *failover) copyAgain(offset int64, reason string, suspect protocol.Suspicion) error {
 	if begin, _ := f.store.LogRange(); offset <= begin {
 		offset = -1
 	}
@@ -168,13 +168,7 @@ func (f *failover) watchTables(ctx context.Context) error {
 // A missing change is not a loss of messages. The broker still reports itself as suspect, because controllers of
 // earlier releases would not understand a separate flag for outdated tables.
 func lacksChange(err error) error {
-	return &ReopenError{Reason: err.Error(), suspect: unappliedSuspect(err)}
-}
-
-// unappliedSuspect returns why a broker is suspect whose tables lack a change. It begins like the text for a damaged log, so that controllers
-// elect the broker if the group has no other one.
-func unappliedSuspect(err error) string {
-	return fmt.Sprintf("%s, or %.150s", protocol.SuspectDamage, err)
+	return &ReopenError{Reason: err.Error(), suspect: protocol.SuspectTables(err)}
 }
 
 // setAside empties the log of a broker that cannot continue it, so that the broker copies the master's whole log. It is

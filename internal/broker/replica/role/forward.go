@@ -50,9 +50,6 @@ const (
 	forwardTimeout    = 3 * time.Second // how long a request waits for an election and the response. Clients wait for 3 s
 )
 
-// ForwardedMark is the remark of a forwarded request. It is never forwarded again.
-const ForwardedMark = router.ForwardedMark
-
 // Wrap returns a handler that calls handle if the broker is the master (router.Forwarder). onPool may block.
 func (f *forwarder) Wrap(by router.ServedBy, handle, onPool router.HandlerFunc) router.HandlerFunc {
 	return func(x *remoting.Exchange) (*remoting.Command, error) {
@@ -67,7 +64,7 @@ func (f *forwarder) Wrap(by router.ServedBy, handle, onPool router.HandlerFunc) 
 		if f.mirrorPhase() == protocol.MirrorFollowing {
 			return nil, mirror.ErrReadOnly
 		}
-		if x.Request.Remark == ForwardedMark || f.breaksSignature(x) {
+		if router.IsForwarded(&x.Request) || f.breaksSignature(x) {
 			return nil, ErrFollower
 		}
 		size := int64(x.Request.Size())
@@ -123,7 +120,7 @@ func (f *forwarder) ask(x *remoting.Exchange, by router.ServedBy, handle router.
 	defer giveUp()
 	defer context.AfterFunc(f.d.Background.Ending(), func() { time.AfterFunc(background.Drain, giveUp) })()
 	defer context.AfterFunc(f.d.Background.Context(), func() { time.AfterFunc(background.Drain, cancel) })()
-	req := &remoting.Command{Code: x.Request.Code, Remark: ForwardedMark, Fields: x.Request.Fields, Body: x.Request.Body}
+	req := &remoting.Command{Code: x.Request.Code, Remark: router.ForwardedMark, Fields: x.Request.Fields, Body: x.Request.Body}
 	if f.d.Config().Controller { // otherwise the master may be a Java broker
 		f.gate.Caller(x).CarryIn(req)
 	}

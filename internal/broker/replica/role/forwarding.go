@@ -46,7 +46,7 @@ func (f *failover) forwardTo(oneway bool) string {
 }
 
 func (f *failover) refused(_ int32, resp *remoting.Command) bool {
-	return resp.Code == ErrFollower.Code && resp.Remark == ErrFollower.Remark
+	return resp.Code == ErrFollower.Code && protocol.MarkFollower.Matches(resp.Remark)
 }
 
 // Without controllers, a slave forwards only after it has acted as the master. The master may be a Java broker.

@@ -6,6 +6,7 @@ package role
 import (
 	"context"
 
+	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/replica/mirror"
 	"github.com/goddard-mq/goddard/internal/broker/replica/registration"
 	"github.com/goddard-mq/goddard/internal/broker/replica/replication"
@@ -95,7 +96,7 @@ func (f *forwarder) askSource(ctx context.Context, x *remoting.Exchange) (*remot
 	}
 	req := &remoting.Command{
 		Code:   x.Request.Code,
-		Remark: ForwardedMark,
+		Remark: router.ForwardedMark,
 		Fields: x.Request.Fields,
 		Body:   x.Request.Body,
 	}
@@ -109,7 +110,7 @@ func (f *forwarder) askSource(ctx context.Context, x *remoting.Exchange) (*remot
 		req.Remark = ""
 	}
 	resp, err := callOnce(ctx, remote.Client, addr, req)
-	if err == nil && resp.Remark != ErrDeposed.Remark && refusedAsSlave(req.Code, resp) {
+	if err == nil && !protocol.MarkDeposed.Matches(resp.Remark) && refusedAsSlave(req.Code, resp) {
 		return nil, remoting.ErrNotSent
 	}
 	return resp, err

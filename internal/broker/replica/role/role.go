@@ -462,10 +462,9 @@ type ReopenError struct {
 	// at offset 1000, but the master has removed old files, and the master's log now begins at 5000. The broker then
 	// deletes its log files instead of renaming them, because the master has deleted their messages too.
 	tooFarBehind bool
-	// suspect is set if the broker may have lost messages that it has acknowledged to its master or to producers. It
-	// holds a text that explains the loss, such as "the commit log is damaged". The broker sends this text to the
-	// controllers when it registers again.
-	suspect string
+	// suspect is set if the broker may have lost messages that it has acknowledged to its master or to producers. The
+	// broker sends it to the controllers when it registers again.
+	suspect protocol.Suspicion
 }
 
 // Error returns the reason why the broker must be opened again.

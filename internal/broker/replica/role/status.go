@@ -34,8 +34,8 @@ var (
 	// ErrSlave is the response of a slave without controllers. Clients try another broker.
 	ErrSlave = &protocol.Error{Code: protocol.SystemBusy, Remark: string(protocol.ErrRejected) + "this broker is a slave and accepts no messages: send to its master"}
 	// ErrFollower also means that the request was not executed, so that it can be forwarded.
-	ErrFollower = &protocol.Error{Code: protocol.ServiceNotAvailable, Remark: "this broker is not the master of its group"}
-	ErrDeposed  = &protocol.Error{Code: protocol.ServiceNotAvailable, Remark: "this broker is no longer the master of its group: the new one may have executed the request"}
+	ErrFollower = &protocol.Error{Code: protocol.ServiceNotAvailable, Remark: string(protocol.MarkFollower)}
+	ErrDeposed  = &protocol.Error{Code: protocol.ServiceNotAvailable, Remark: string(protocol.MarkDeposed)}
 	ErrIsolated = &protocol.Error{Code: protocol.ServiceNotAvailable, Remark: "this broker reaches neither the controllers nor all brokers that must have a message. If no other one has become the master, start more servers of the cluster: most of them must run"}
 )
 
