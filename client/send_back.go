@@ -67,7 +67,7 @@ func (c *Consumer) sendBack(m *Received, cause error) error {
 // onlyLacksSlave reports whether err only says that a RocketMQ broker has no connected slave. err is the error of a
 // request to deliver a failed message again (CONSUMER_SEND_MSG_BACK).
 func onlyLacksSlave(err error) bool {
-	return wrap("", "", err).Remark == protocol.ResponseName(protocol.SlaveNotAvailable)
+	return protocol.MarkNoSlave.Matches(wrap("", "", err).Remark)
 }
 
 // findRetryQueue is called after the given broker has accepted a failed message for a retry. If the cached route of the

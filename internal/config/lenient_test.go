@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 	"unicode/utf16"
+
+	"github.com/goddard-mq/goddard/internal/config/fault"
 )
 
 // fileSettings has one setting of each kind that files treat differently.
@@ -35,7 +37,7 @@ type fileSettings struct {
 
 func (s *fileSettings) Validate() error {
 	if len(s.When) != 2 {
-		return errors.New("deleteWhen must be an hour")
+		return fault.Of("deleteWhen").Errorf("deleteWhen must be an hour")
 	}
 	return nil
 }
@@ -247,5 +249,35 @@ func TestLostSettingsAreMisread(t *testing.T) {
 		if _, l, err := loadText(t, text); err != nil || len(l.Misread) != 1 {
 			t.Errorf("%q: %+v, %v", text, l, err)
 		}
+	}
+}
+
+// conflictSettings has a default that conflicts with a value in the file.
+type conflictSettings struct {
+	Least int `rmq:"least"`
+	Most  int `rmq:"most"`
+	Mini  int `rmq:"mini"`
+}
+
+func (s *conflictSettings) Validate() error {
+	if s.Least > s.Most {
+		return errors.Join(fault.Of("least", "most").Errorf("the minimum is above the maximum"))
+	}
+	return nil
+}
+
+func TestFaultPointsToItsMisreadSettings(t *testing.T) {
+	t.Parallel()
+	name := filepath.Join(t.TempDir(), "f")
+	if err := os.WriteFile(name, []byte("least=5\nmost=ten\nmini=two\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	file, err := File(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = Load([]Target{{Config: &conflictSettings{Most: 1}}}, file)
+	if err == nil || !strings.Contains(err.Error(), "most=ten") || strings.Contains(err.Error(), "mini=two") {
+		t.Errorf("the error must point to the value of most, and not to that of mini: %v", err)
 	}
 }

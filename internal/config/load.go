@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/goddard-mq/goddard/internal/config/fault"
 )
 
 // Target points to a struct that Load fills with settings.
@@ -282,29 +284,27 @@ func (l *Loaded) validate() []error {
 	return faults
 }
 
-// discard resets the setting "at" to its default and adds a warning, if one of the validation errors in faults mentions
+// discard resets the setting "at" to its default and adds a warning, if one of the validation errors in faults is about
 // that setting. It returns the errors that remain, or nil.
 //
 // RocketMQ starts despite certain invalid values in a configuration file, such as a wrong deleteWhen, and Goddard must
 // start too.
 func (l *Loaded) discard(at place, faults error) error {
-	for fault := range strings.Lines(faults.Error()) {
-		if !strings.Contains(fault, at.key) {
-			continue
-		}
-		value, _ := Get(at.config, at.key)
-		if _, err := Set(at.config, at.key, l.defaults[at]); err != nil {
-			return err
-		}
-		l.warnMisread(Setting{KV{at.key, value}, l.origins[at].where}, "ignored: "+strings.TrimSpace(fault))
-		delete(l.origins, at)
-		return validate(at.config)
+	found := fault.About(faults, at.key)
+	if found == nil {
+		return faults
 	}
-	return faults
+	value, _ := Get(at.config, at.key)
+	if _, err := Set(at.config, at.key, l.defaults[at]); err != nil {
+		return err
+	}
+	l.warnMisread(Setting{KV{at.key, value}, l.origins[at].where}, "ignored: "+found.Error())
+	delete(l.origins, at)
+	return validate(at.config)
 }
 
 // addMisreadWarnings explains a validation error that may be caused by a value that Load has ignored or changed. If err
-// mentions such a setting, the method appends the setting's warning from Loaded.Misread. For example:
+// is about such a setting, the method appends the setting's warning from Loaded.Misread. For example:
 //  1. The user mistypes a number, so Load ignores it and keeps the default.
 //  2. The default conflicts with another setting, so err describes a value that the user never wrote.
 //  3. The appended warning points the user to the mistyped number.
@@ -312,7 +312,7 @@ func (l *Loaded) addMisreadWarnings(err error) error {
 	var causes []string
 	keys := keysOf(l.targets)
 	for kv, warning := range l.Misread {
-		if keys[kv.Key] && strings.Contains(err.Error(), kv.Key) {
+		if keys[kv.Key] && fault.About(err, kv.Key) != nil {
 			causes = append(causes, warning)
 		}
 	}

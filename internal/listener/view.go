@@ -5,7 +5,6 @@ package listener
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -30,7 +29,7 @@ func onlyMessage(answers []answer, topic string) *remoting.Command {
 			if isOfTopic(a.Body, topic) {
 				ofTopic = append(ofTopic, a)
 			}
-		case !strings.HasPrefix(a.Remark, "can not find message by the offset"):
+		case !protocol.ErrNoMessageAt.In(a.Remark):
 			return a.Command // this group may have the message
 		}
 	}

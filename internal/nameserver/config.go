@@ -5,11 +5,11 @@ package nameserver
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/config/fault"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
@@ -90,19 +90,25 @@ func DefaultConfig() Config {
 // Validate returns an error that lists all invalid settings, or nil.
 func (c *Config) Validate() error {
 	var faults []error
-	check := func(ok bool, format string, a ...any) {
+	check := func(ok bool, keys fault.Keys, format string, a ...any) {
 		if !ok {
-			faults = append(faults, fmt.Errorf(format, a...))
+			faults = append(faults, keys.Errorf(format, a...))
 		}
 	}
-	check(c.Listen.Port >= 0 && c.Listen.Port <= 65535, "listenPort=%d is not a port", c.Listen.Port)
-	check(c.Listen.Idle > 0, "serverChannelMaxIdleTimeSeconds must be at least 1")
-	check(c.Routes.StartupWait >= 0, "waitSecondsForService must not be negative")
-	check(c.Brokers.ScanInterval >= 10*time.Millisecond, "scanNotActiveBrokerInterval must be at least 10")
-	check(c.Brokers.UnregisterQueue > 0, "unRegisterBrokerQueueCapacity must be at least 1")
-	check(c.Pool.Workers > 0, "defaultThreadPoolNums must be at least 1")
-	check(c.Pool.Capacity > 0, "defaultThreadPoolQueueCapacity must be at least 1")
+	check(c.Listen.Port >= 0 && c.Listen.Port <= 65535, fault.Of("listenPort"),
+		"listenPort=%d is not a port", c.Listen.Port)
+	check(c.Listen.Idle > 0, fault.Of("serverChannelMaxIdleTimeSeconds"),
+		"serverChannelMaxIdleTimeSeconds must be at least 1")
+	check(c.Routes.StartupWait >= 0, fault.Of("waitSecondsForService"),
+		"waitSecondsForService must not be negative")
+	check(c.Brokers.ScanInterval >= 10*time.Millisecond, fault.Of("scanNotActiveBrokerInterval"),
+		"scanNotActiveBrokerInterval must be at least 10")
+	check(c.Brokers.UnregisterQueue > 0, fault.Of("unRegisterBrokerQueueCapacity"),
+		"unRegisterBrokerQueueCapacity must be at least 1")
+	check(c.Pool.Workers > 0, fault.Of("defaultThreadPoolNums"), "defaultThreadPoolNums must be at least 1")
+	check(c.Pool.Capacity > 0, fault.Of("defaultThreadPoolQueueCapacity"),
+		"defaultThreadPoolQueueCapacity must be at least 1")
 	_, err := remoting.ParseAddresses(c.Listen.ProxyProtocol)
-	check(err == nil, "%s: %w", remoting.ProxyProtocolKey, err)
+	check(err == nil, fault.Of(remoting.ProxyProtocolKey), "%s: %w", remoting.ProxyProtocolKey, err)
 	return errors.Join(faults...)
 }

@@ -6,7 +6,6 @@ package nameserver
 import (
 	"log/slog"
 	"slices"
-	"strings"
 
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
@@ -79,11 +78,7 @@ func (h *settingsHandler) update(x *remoting.Exchange) (*remoting.Command, error
 			return nil, err
 		}
 	}
-	answer := &remoting.Command{}
-	if len(restart) > 0 {
-		answer.Remark = "takes effect after a restart: " + strings.Join(restart, ", ")
-	}
-	return answer, nil
+	return &remoting.Command{Remark: protocol.SettingsRemark(nil, restart, "")}, nil
 }
 
 // ChangeSettings changes settings of the running name server that its configuration file or environment changed. Those that are

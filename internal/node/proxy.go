@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/config/fault"
 	"github.com/goddard-mq/goddard/internal/node/metrics"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/proxy"
@@ -53,7 +54,7 @@ func DefaultProxySettings() *ProxySettings {
 // Validate returns an error if the list of load balancers is invalid.
 func (s *ProxySettings) Validate() error {
 	if _, err := remoting.ParseAddresses(s.ProxyProtocol); err != nil {
-		return fmt.Errorf("%s: %w", remoting.ProxyProtocolKey, err)
+		return fault.Of(remoting.ProxyProtocolKey).Errorf("%s: %w", remoting.ProxyProtocolKey, err)
 	}
 	return nil
 }

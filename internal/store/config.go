@@ -5,13 +5,13 @@ package store
 
 import (
 	"errors"
-	"fmt"
 	"math"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/config/fault"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/retention"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -161,20 +161,28 @@ func (c *Config) PropertyLimit() int {
 // Validate reports all invalid settings.
 func (c *Config) Validate() error {
 	var errs []error
-	wrong := func(bad bool, format string, args ...any) {
+	wrong := func(bad bool, keys fault.Keys, format string, args ...any) {
 		if bad {
-			errs = append(errs, fmt.Errorf(format, args...))
+			errs = append(errs, keys.Errorf(format, args...))
 		}
 	}
-	wrong(c.Root == "", "storePathRootDir is empty")
-	wrong(c.Flush != SyncFlush && c.Flush != AsyncFlush, "flushDiskType is %q, it must be %s or %s", c.Flush, SyncFlush, AsyncFlush)
-	wrong(len(c.logDirs()) == 0, "readOnlyCommitLogStorePaths contains all directories of storePathCommitLog: no log file could be created")
-	wrong(c.LogFileBytes < 4096, "mappedFileSizeCommitLog is %d, the minimum is 4096 bytes", c.LogFileBytes)
-	wrong(c.QueueFileBytes < 20, "mappedFileSizeConsumeQueue is %d, the minimum is 20 bytes", c.QueueFileBytes)
-	wrong(c.BatchFileBytes < 46, "mapperFileSizeBatchConsumeQueue is %d, the minimum is 46 bytes", c.BatchFileBytes)
-	wrong(c.Ext.FileBytes < 64 || c.Ext.FileBytes > math.MaxInt32, "mappedFileSizeConsumeQueueExt is %d, it must be 64 bytes to 2 GiB", c.Ext.FileBytes)
-	wrong(c.MaxMessageBytes < 1, "maxMessageSize is %d, the minimum is 1 byte", c.MaxMessageBytes)
-	wrong(c.Index.Slots < 1 || c.Index.Entries < 2, "maxHashSlotNum is %d and maxIndexNum is %d, the minimum is 1 and 2", c.Index.Slots, c.Index.Entries)
+	wrong(c.Root == "", fault.Of("storePathRootDir"), "storePathRootDir is empty")
+	wrong(c.Flush != SyncFlush && c.Flush != AsyncFlush, fault.Of("flushDiskType"),
+		"flushDiskType is %q, it must be %s or %s", c.Flush, SyncFlush, AsyncFlush)
+	wrong(len(c.logDirs()) == 0, fault.Of("readOnlyCommitLogStorePaths", "storePathCommitLog"),
+		"readOnlyCommitLogStorePaths contains all directories of storePathCommitLog: no log file could be created")
+	wrong(c.LogFileBytes < 4096, fault.Of("mappedFileSizeCommitLog"),
+		"mappedFileSizeCommitLog is %d, the minimum is 4096 bytes", c.LogFileBytes)
+	wrong(c.QueueFileBytes < 20, fault.Of("mappedFileSizeConsumeQueue"),
+		"mappedFileSizeConsumeQueue is %d, the minimum is 20 bytes", c.QueueFileBytes)
+	wrong(c.BatchFileBytes < 46, fault.Of("mapperFileSizeBatchConsumeQueue"),
+		"mapperFileSizeBatchConsumeQueue is %d, the minimum is 46 bytes", c.BatchFileBytes)
+	wrong(c.Ext.FileBytes < 64 || c.Ext.FileBytes > math.MaxInt32, fault.Of("mappedFileSizeConsumeQueueExt"),
+		"mappedFileSizeConsumeQueueExt is %d, it must be 64 bytes to 2 GiB", c.Ext.FileBytes)
+	wrong(c.MaxMessageBytes < 1, fault.Of("maxMessageSize"),
+		"maxMessageSize is %d, the minimum is 1 byte", c.MaxMessageBytes)
+	wrong(c.Index.Slots < 1 || c.Index.Entries < 2, fault.Of("maxHashSlotNum", "maxIndexNum"),
+		"maxHashSlotNum is %d and maxIndexNum is %d, the minimum is 1 and 2", c.Index.Slots, c.Index.Entries)
 	return errors.Join(append(errs, c.Retention.Validate())...)
 }
 

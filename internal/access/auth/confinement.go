@@ -17,7 +17,7 @@ import (
 // These causes are parts of remarks on the wire, so their texts must not change.
 const (
 	// ErrConfined marks the refusal of a confined user's request.
-	ErrConfined protocol.Cause = "The user is confined to the namespace"
+	ErrConfined = protocol.ErrConfined
 	// ErrEndsConfinement marks the refusal of a Command with KeepConfined.
 	ErrEndsConfinement protocol.Cause = "the change would end the confinement"
 )

@@ -177,14 +177,14 @@ func changeSettings(ctx context.Context, a *admin.Conn, servers []admin.Settings
 		for key := range values {
 			done.Old[key] = before.values[key]
 		}
-		// The remarks of Goddard's servers: see settingsUpdate in package broker/handler/admin.
-		if reason, ignored := strings.CutPrefix(resp.Remark, "ignored: "); ignored {
-			return nil, admin.Invalid("%s", reason)
+		outcome := protocol.SettingsOutcomeOf(resp.Remark)
+		if outcome.Ignored != "" {
+			return nil, admin.Invalid("%s", outcome.Ignored)
 		}
-		if _, warning, found := strings.Cut(resp.Remark, "warning: "); found {
-			a.Notice("%s: %s", done.Server, warning)
+		if outcome.Warning != "" {
+			a.Notice("%s: %s", done.Server, outcome.Warning)
 		}
-		done.Restart = strings.Contains(resp.Remark, "after a restart")
+		done.Restart = outcome.Restart
 		return done, nil
 	})
 	for range len(later) {

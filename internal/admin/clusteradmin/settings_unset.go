@@ -107,7 +107,7 @@ func (u *unsetting) apply(ctx context.Context, s admin.SettingsServer, change *S
 		return protocol.Errorf(protocol.SystemError,
 			"the controllers still have a value for %s: repeat the command with --broker %s", resp.Body, s.Group)
 	}
-	change.Restart = strings.Contains(resp.Remark, "after a restart")
+	change.Restart = protocol.SettingsOutcomeOf(resp.Remark).Restart
 	change.New, err = u.read(ctx, s)
 	return err
 }

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"strings"
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
@@ -145,17 +144,12 @@ func setGroupAtAll(ctx context.Context, a *admin.Conn, masters []admin.Broker, a
 	return done, SuggestUpgrade(attr.Group.Explain(err, cfg.Attributes))
 }
 
-// SuggestUpgrade adds the remedy to err if a broker has refused a group attribute that this version knows. It has to
-// read the text of the error, because older brokers send neither a code nor a cause for this refusal.
+// SuggestUpgrade adds the remedy to err if a broker has refused a group attribute that this version knows.
 func SuggestUpgrade(err error) error {
 	if err == nil {
 		return nil
 	}
-	_, key, _ := strings.Cut(err.Error(), "unsupported key: ")
-	if end := strings.IndexAny(key, " ,;:)\n"); end >= 0 {
-		key = key[:end]
-	}
-	if _, known := attr.Group[key]; !known {
+	if _, known := attr.Group[protocol.UnsupportedKey(err)]; !known {
 		return err
 	}
 	return fmt.Errorf("%w: upgrade all servers to this version of Goddard, and run 'goddard cluster upgrade finish'", err)

@@ -8,11 +8,9 @@ package messageadmin
 import (
 	"context"
 	"errors"
-	"strings"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -34,8 +32,7 @@ func (unlimited) Keep([]*Stored)                {}
 
 // lacksMemory reports whether a broker has refused a request because its memory is short.
 func lacksMemory(err error) bool {
-	e, ok := errors.AsType[*protocol.Error](err)
-	return ok && e.Code == protocol.SystemBusy && strings.Contains(e.Remark, budget.Refusal)
+	return protocol.HasCode(err, protocol.SystemBusy) && errors.Is(err, protocol.ErrNoMemory)
 }
 
 // memoryPatience is how long askWithinMemory repeats a request. Some callers cannot be interrupted, so it has a limit.

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -38,7 +37,7 @@ func isFailure(err error) bool {
 	if partial, ok := errors.AsType[*admin.PartialError](err); ok {
 		return slices.ContainsFunc(partial.Errs, isFailure)
 	}
-	if response, ok := errors.AsType[*protocol.Error](err); ok && strings.Contains(response.Remark, "AclException") {
+	if errors.Is(err, protocol.ErrACLException) {
 		return false // Java brokers with plain_acl.yml report a missing right as SYSTEM_ERROR, with this exception.
 	}
 	refused := admin.IsCode(err, protocol.NoPermission) || admin.IsCode(err, protocol.RequestCodeNotSupported)

@@ -4,9 +4,9 @@
 package brokerconfig
 
 import (
-	"fmt"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/config/fault"
 	"github.com/goddard-mq/goddard/internal/disk/archive"
 )
 
@@ -25,7 +25,7 @@ func (c *BackupConfig) Validate() error {
 		return nil
 	}
 	if _, err := archive.Parse(c.URL); err != nil {
-		return fmt.Errorf("backupURL: %w", err)
+		return fault.Of("backupURL").Errorf("backupURL: %w", err)
 	}
 	return nil
 }

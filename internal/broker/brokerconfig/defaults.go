@@ -5,7 +5,6 @@ package brokerconfig
 
 import (
 	"errors"
-	"fmt"
 	"math"
 	"net"
 	"net/netip"
@@ -29,6 +28,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/scrub"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/tier"
 	"github.com/goddard-mq/goddard/internal/broker/view/groupcheck"
+	"github.com/goddard-mq/goddard/internal/config/fault"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -115,57 +115,64 @@ func hostName() string {
 // Validate returns an error that names all invalid settings.
 func (c *Config) Validate() error {
 	var errs []error
-	invalid := func(format string, a ...any) { errs = append(errs, fmt.Errorf(format, a...)) }
+	invalid := func(keys fault.Keys, format string, a ...any) { errs = append(errs, keys.Errorf(format, a...)) }
 
 	for key, name := range map[string]string{"brokerName": c.Identity.Name, "brokerClusterName": c.Identity.Cluster} {
 		if name == "" || strings.ContainsFunc(name, func(r rune) bool { return r <= ' ' || r == 0x7F }) {
-			invalid("%s=%q: must not be empty or contain spaces", key, name) // clients split texts that contain the name at spaces
+			invalid(fault.Of(key),
+				"%s=%q: must not be empty or contain spaces", key, name) // clients split texts that contain the name at spaces
 		} else if !nametable.ValidTopic(protocol.TopicSyncMembersPrefix+name) || !nametable.ValidTopic(name) {
-			invalid("%s=%.64q: must have at most 200 characters and no slash, because it is part of topic names and directory names", key, name)
+			invalid(fault.Of(key),
+				"%s=%.64q: must have at most 200 characters and no slash, because it is part of topic names and directory names", key, name)
 		}
 	}
 	if c.Identity.Role == Slave && c.Identity.ID == protocol.MasterID && !c.Replication.Controller {
-		invalid("brokerId=%d: must be above 0 with brokerRole=%s", c.Identity.ID, Slave)
+		invalid(fault.Of("brokerId", "brokerRole"),
+			"brokerId=%d: must be above 0 with brokerRole=%s", c.Identity.ID, Slave)
 	}
 	for key, host := range map[string]string{"brokerIP1": c.Identity.IP, "brokerIP2": c.Identity.HAIP, "mappedHost": c.Identity.MappedHost} {
 		if _, err := netip.ParseAddr(host); err != nil && host != "" && !isHostName(host) {
-			invalid("%s=%q: must be an IP address or a host name, without a port", key, host)
+			invalid(fault.Of(key), "%s=%q: must be an IP address or a host name, without a port", key, host)
 		}
 	}
 	if ip, _ := netip.ParseAddr(c.Identity.MappedHost); ip.Unmap().IsUnspecified() || ip.IsMulticast() {
-		invalid("mappedHost=%q: must be an address that clients can connect to", c.Identity.MappedHost)
+		invalid(fault.Of("mappedHost"),
+			"mappedHost=%q: must be an address that clients can connect to", c.Identity.MappedHost)
 	}
 	if region := c.Identity.RegionID; len(region) > maxRegionID || strings.ContainsFunc(region, unicode.IsControl) {
-		invalid("regionId=%.64q: must have at most %d bytes and no control characters, because it is a property of every message", region, maxRegionID)
+		invalid(fault.Of("regionId"),
+			"regionId=%.64q: must have at most %d bytes and no control characters, because it is a property of every message", region, maxRegionID)
 	}
 	if !c.Replication.Controller && c.Replication.MinInSync > 1 {
-		invalid("minInSyncReplicas needs a controller (enableControllerMode=true); without one, inSyncReplicas is the number of copies that a SYNC_MASTER waits for")
+		invalid(fault.Of("minInSyncReplicas", "enableControllerMode", "inSyncReplicas"),
+			"minInSyncReplicas needs a controller (enableControllerMode=true); without one, inSyncReplicas is the number of copies that a SYNC_MASTER waits for")
 	}
 	for key, addrs := range map[string][]string{
 		"namesrvAddr": c.Names.Addrs, "controllerAddr": c.Replication.Controllers, "haMasterAddress": {c.Replication.MasterAddr},
 	} {
 		for _, addr := range addrs {
 			if addr != "" && !isHostPort(addr) {
-				invalid("%s=%q: must be host:port", key, addr)
+				invalid(fault.Of(key), "%s=%q: must be host:port", key, addr)
 			}
 		}
 	}
 	if name := c.Topics.TraceTopicName; name != "" {
 		if err := protocol.CheckTopic(name); err != nil {
-			invalid("msgTraceTopicName=%.64q: %w", name, err)
+			invalid(fault.Of("msgTraceTopicName"), "msgTraceTopicName=%.64q: %w", name, err)
 		}
 	}
 	if c.Metrics.Exporter == "OTLP_GRPC" && c.Metrics.Target == "" {
-		invalid("metricsGrpcExporterTarget is empty: metricsExporterType=OTLP_GRPC needs the URL of a collector")
+		invalid(fault.Of("metricsGrpcExporterTarget", "metricsExporterType"),
+			"metricsGrpcExporterTarget is empty: metricsExporterType=OTLP_GRPC needs the URL of a collector")
 	}
 	if _, err := delay.ParseLevels(c.Send.DelayLevels); err != nil {
-		invalid("messageDelayLevel=%q: %w", c.Send.DelayLevels, err)
+		invalid(fault.Of("messageDelayLevel"), "messageDelayLevel=%q: %w", c.Send.DelayLevels, err)
 	}
 	if p := c.Timer.Precision; !slices.Contains(timerPrecisions, p) {
-		invalid("timerPrecisionMs=%d: must be one of %d", p, timerPrecisions)
+		invalid(fault.Of("timerPrecisionMs"), "timerPrecisionMs=%d: must be one of %d", p, timerPrecisions)
 	}
 	if _, err := remoting.ParseAddresses(c.Clients.ProxyProtocol); err != nil {
-		invalid("%s: %w", remoting.ProxyProtocolKey, err)
+		invalid(fault.Of(remoting.ProxyProtocolKey), "%s: %w", remoting.ProxyProtocolKey, err)
 	}
 	if err := errors.Join(c.Tier.Validate(), c.Backup.Validate()); err != nil {
 		errs = append(errs, err)

@@ -25,7 +25,7 @@ func (h *Sender) ResumeChecks(physicalOffset int64) error {
 		_, err = message.DecodeRecord(encoded, &r, false)
 	}
 	if err != nil || !h.d.Store.IsQueued(encoded) { // the body of a message can look like a record
-		return protocol.Errorf(protocol.SystemError, "can not find message by the offset, %d", physicalOffset)
+		return protocol.Errorf(protocol.SystemError, "%s, %d", protocol.ErrNoMessageAt, physicalOffset)
 	}
 	again, err := h.d.Transactions.Resume(&r)
 	if again == nil {

@@ -4,16 +4,12 @@
 package command
 
 import (
-	"crypto/x509"
-	"errors"
 	"fmt"
 	"path/filepath"
-	"strings"
 
 	"github.com/spf13/pflag"
 
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
-	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
 )
 
@@ -102,26 +98,26 @@ func (c *Connection) UseDefault(nameServers []string) error {
 // tlsRemedy returns what to change if TLS may be the cause of an error, otherwise "".
 func (c *Connection) tlsRemedy(err error) string {
 	const orContext = " (see 'goddard context --help')"
-	has := func(text string) bool { return strings.Contains(err.Error(), text) }
-	mismatch, isMismatch := errors.AsType[x509.HostnameError](err)
-	switch {
-	case isMismatch && len(mismatch.Certificate.DNSNames)+len(mismatch.Certificate.IPAddresses) == 0, has("legacy Common Name"):
+	switch tlsFailureOf(err) {
+	case notTLS:
+		return ""
+	case noAlternativeNames:
 		return "the certificate of the server has no alternative names, so no name can match: sign it again with 'openssl x509 -req ... -extfile FILE', " +
 			"where FILE has the line subjectAltName=DNS:HOST,IP:ADDRESS. Until then, " + TLSInsecureVariable + "=true encrypts without verifying the server"
-	case has("certificate signed by unknown authority"):
+	case unknownAuthority:
 		return "set " + TLSCAVariable + " to the file of the authority that has signed the certificate of the server" + orContext
-	case has("certificate is valid for"), has("cannot validate certificate for"), has("certificate is not valid for any names"):
+	case wrongName:
 		return "set " + TLSServerNameVariable + " to one of the alternative names in the certificate of the server" + orContext
-	case has("certificate has expired or is not yet valid"):
+	case serverCertExpired:
 		return "renew the certificate of the server or of its authority, or correct the clock of this machine"
-	case has("tls: expired certificate"):
+	case clientCertExpired:
 		return "renew the client certificate in " + TLSCertVariable + orContext
-	case has("x509: "), has("failed to verify certificate"):
+	case serverCertUnusable:
 		return "the server answers, but its certificate cannot be used: replace the certificate"
-	case has("tls: handshake failure"):
+	case handshakeRefused:
 		return "the server may have no TLS: " + TLSVariable + "=false connects without it"
-	case !errors.Is(err, remoting.ErrClosed) && !has(remoting.ErrClosed.Error()):
-		return ""
+	}
+	switch {
 	case c.TLS == nil:
 		return "if the server requires TLS, set " + TLSCAVariable + " or " + TLSVariable + "=true" + orContext
 	case c.TLS.GetClientCertificate == nil:

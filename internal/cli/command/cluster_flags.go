@@ -103,7 +103,7 @@ func (c *Connection) Explain(err error) error {
 		return fmt.Errorf("%w %s", err, confinedRemedy(err))
 	case errors.Is(err, protocol.ErrNeedsAdmin):
 		return fmt.Errorf("%w An administrator can give it with 'goddard user update --role admin'", err)
-	case errors.Is(err, protocol.ErrNoRight) && strings.Contains(err.Error(), "Group:"+protocol.GroupTools):
+	case errors.Is(err, protocol.NoRightTo("Group:"+protocol.GroupTools)):
 		return fmt.Errorf("%w This command reads as the group %s. An administrator can give the right with "+
 			"'goddard acl grant %s --resource Group:%[2]s --action Sub'", err, protocol.GroupTools, c.Credentials.AccessKey)
 	case errors.Is(err, protocol.ErrNoRight):

@@ -19,6 +19,8 @@ func TestInvalidCertificateIsNoAbsentServer(t *testing.T) {
 	t.Parallel()
 	for want, err := range map[string]error{
 		"renew the certificate of the server": x509.CertificateInvalidError{Reason: x509.Expired},
+		"the authority that has signed":       x509.UnknownAuthorityError{},
+		"one of the alternative names":        x509.HostnameError{Certificate: &x509.Certificate{DNSNames: []string{"a"}}, Host: "b"},
 		"replace the certificate":             x509.CertificateInvalidError{Reason: x509.IncompatibleUsage},
 		"renew the client certificate":        errors.New("remote error: tls: expired certificate"),
 	} {

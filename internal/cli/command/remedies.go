@@ -5,29 +5,23 @@ package command
 
 import (
 	"errors"
-	"regexp"
 	"strings"
 
-	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
-
-// confinedRefusal captures the kind and the name of the refused resource, and the namespace of the user.
-var confinedRefusal = regexp.MustCompile(regexp.QuoteMeta(string(protocol.ErrNoRight)) + ` (\w+):(\S*) from .*?` +
-	regexp.QuoteMeta(string(auth.ErrConfined)) + ` (\S+)\.`)
 
 // confinedRemedy returns the advice for the refusal of a confined user's request.
 func confinedRemedy(err error) string {
 	const askAdministrator = "No role in a namespace allows this: ask an administrator of the cluster"
-	parts := confinedRefusal.FindStringSubmatch(err.Error())
-	if parts == nil || errors.Is(err, protocol.ErrNeedsAdmin) {
+	refusal, ok := protocol.ConfinedRefusalOf(err)
+	if !ok || errors.Is(err, protocol.ErrNeedsAdmin) {
 		return askAdministrator
 	}
-	kind, name, own := parts[1], parts[2], parts[3]
-	name = strings.TrimPrefix(name, protocol.DeadLetterPrefix)
+	own := refusal.Namespace
+	name := strings.TrimPrefix(refusal.Name, protocol.DeadLetterPrefix)
 	name = strings.TrimPrefix(name, protocol.RetryPrefix)
 	switch {
-	case kind != "Topic" && kind != "Group":
+	case refusal.Kind != "Topic" && refusal.Kind != "Group":
 		return "To read about that namespace, add --namespace " + own +
 			". For anything else, ask an administrator of the cluster"
 	case strings.HasPrefix(name, own+"%"):

@@ -197,7 +197,7 @@ func (s *lineSender) sendWithinQuota(ctx context.Context, batch []*client.Messag
 // have used up the quota.
 func (s *lineSender) awaitQuota(ctx context.Context, err error) bool {
 	refusal, ok := errors.AsType[*client.Error](err)
-	exceeded := ok && !refusal.MaybeStored && strings.Contains(refusal.Remark, protocol.QuotaRemark)
+	exceeded := ok && !refusal.MaybeStored && errors.Is(refusal, protocol.ErrQuota)
 	return exceeded && time.Now().Before(s.patientUntil) && sleep.For(ctx, quotaPause)
 }
 

@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -57,6 +58,8 @@ type search struct {
 	known    map[string]bool // addresses that need no request
 	answered map[string]bool // by Process.ID
 	next     []string        // addresses that processes have named
+	// unreachable has the addresses of the servers that have failed to respond, or have refused the request.
+	unreachable []string
 }
 
 // gather asks the controllers and name servers, then the brokers that run in other processes, and all servers that any of these names.
@@ -115,6 +118,9 @@ func (f *search) askAll(ctx context.Context) {
 				f.add(addr, reports[i])
 			} else {
 				f.timeline.Servers = append(f.timeline.Servers, diagnosis.Server{Addr: addr, Error: errs[i].Error()})
+				if !errors.Is(errs[i], diagnosis.ErrUnsupported) {
+					f.unreachable = append(f.unreachable, addr)
+				}
 			}
 		}
 	}
@@ -123,9 +129,7 @@ func (f *search) askAll(ctx context.Context) {
 // findBrokers adds the brokers that the first name server which responds knows. It returns an error if the query names another cluster.
 func (f *search) findBrokers(ctx context.Context, nameServers []string) error {
 	for _, addr := range nameServers {
-		if slices.ContainsFunc(f.timeline.Servers, func(s diagnosis.Server) bool {
-			return s.Addr == addr && s.Error != "" && s.Error != diagnosis.ErrUnsupported.Error()
-		}) {
+		if slices.Contains(f.unreachable, addr) {
 			continue
 		}
 		var info protocol.ClusterInfo

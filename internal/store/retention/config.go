@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/config/fault"
 )
 
 // Config defines when log files are removed, and when a full disk stops writing.
@@ -39,7 +41,7 @@ func (c *Config) deleteHours() (hours [24]bool, err error) {
 		}
 		hour, err := strconv.Atoi(part)
 		if err != nil || hour < 0 || hour > 23 {
-			return hours, fmt.Errorf("deleteWhen is %q: it must be hours from 00 to 23, separated by semicolons", c.DeleteWhen)
+			return hours, fault.Of("deleteWhen").Errorf("deleteWhen is %q: it must be hours from 00 to 23, separated by semicolons", c.DeleteWhen)
 		}
 		hours[hour] = true
 	}

@@ -25,7 +25,8 @@ type Kind struct {
 	// Check returns an error for an invalid value. For RocketMQ's attributes it has RocketMQ's text, which does not name the attribute.
 	Check func(value string) error
 
-	unit time.Duration // what the number 1 means, if the value is a time that is stored as a number
+	named bool          // the errors of Check begin with the key of the attribute
+	unit  time.Duration // what the number 1 means, if the value is a time that is stored as a number
 
 	needs      string   // "key" or "key=value" of the attribute without which this one has no effect
 	understood []string // the values that mean the same as in RocketMQ; nil: all valid ones
@@ -42,8 +43,8 @@ func (t Table) Check(key, value string) error {
 		return fmt.Errorf("unknown attribute %.100q: want %s", key, strings.Join(slices.Sorted(maps.Keys(t)), ", "))
 	}
 	err := kind.Check(value)
-	if err != nil && !strings.HasPrefix(err.Error(), key) {
-		return fmt.Errorf("attribute %s: %w", key, err)
+	if err != nil && !kind.named {
+		return fmt.Errorf("%w: %w", protocol.OfAttribute(key), err)
 	}
 	return err
 }
@@ -69,10 +70,10 @@ func (t Table) Explain(err error, changes map[string]string) error {
 		if kind, known := t[key]; !known || kind.Check(changes[change]) == nil {
 			continue
 		}
-		if strings.Contains(err.Error(), "attribute "+key) {
+		if errors.Is(err, protocol.OfAttribute(key)) {
 			return err
 		}
-		return fmt.Errorf("attribute %s: %w", key, err)
+		return fmt.Errorf("%w: %w", protocol.OfAttribute(key), err)
 	}
 	return err
 }

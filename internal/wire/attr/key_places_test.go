@@ -4,6 +4,9 @@
 package attr
 
 import (
+	"errors"
+	"maps"
+	"strings"
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -30,6 +33,26 @@ func TestDependsOnKeyPlaces(t *testing.T) {
 	} {
 		if got := DependsOnKeyPlaces(&tt.config, tt.use); got != tt.want {
 			t.Errorf("%s: %q, want %q", name, got, tt.want)
+		}
+	}
+}
+
+func TestErrorsNameTheAttributeOnce(t *testing.T) {
+	t.Parallel()
+	all := maps.Clone(Topic)
+	maps.Copy(all, Group)
+	invalid := strings.Repeat("%", 1<<16)
+	for key, kind := range all {
+		own := kind.Check(invalid)
+		if own == nil {
+			continue
+		}
+		if begins := strings.HasPrefix(own.Error(), key); begins != kind.named {
+			t.Errorf("%s has named=%v, and the error %.100q", key, kind.named, own)
+		}
+		err := all.Check(key, invalid)
+		if explained := all.Explain(err, map[string]string{"+" + key: invalid}); !errors.Is(err, explained) {
+			t.Errorf("%s is named again: %.200q", key, explained)
 		}
 	}
 }

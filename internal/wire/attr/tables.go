@@ -23,7 +23,7 @@ var Topic = Table{
 	"lite.topic.expiration": {Default: "-1", Check: timeIn(time.Minute), unit: time.Minute, needs: "message.type=LITE"},
 
 	"trace":                  {Own: true, Default: "false", Check: boolean},
-	LocalTime:                {Own: true, Default: "-1", Check: checkLocalTime, unit: time.Hour},
+	LocalTime:                {Own: true, Default: "-1", Check: checkLocalTime, named: true, unit: time.Hour},
 	protocol.AttrDedupWindow: {Own: true, Check: func(text string) error { _, err := protocol.ParseDedupWindow(text); return err }},
 	protocol.AttrDedupBy:     {Own: true, Check: oneOf(protocol.DedupByID, protocol.DedupByKey), needs: protocol.AttrDedupWindow},
 }
@@ -41,16 +41,16 @@ var Group = Table{
 	"lite.sub.reset.offset.exclusive":   {Check: anyCase(boolean), understood: []string{"true", "false"}, needs: "lite.sub.model=Exclusive"},
 	"lite.sub.reset.offset.unsubscribe": {Check: anyCase(boolean), understood: []string{"true", "false"}, needs: liteParent},
 
-	protocol.AttrOrderBy: {Own: true, Check: checkOrder},
+	protocol.AttrOrderBy: {Own: true, Check: checkOrder, named: true},
 
 	protocol.AttrLaneOf:       {Own: true, Format: laneFormat, Check: protocol.CheckGroup},
-	protocol.AttrLaneFilter:   {Own: true, Format: laneFormat, Check: checkLaneFilter},
-	protocol.AttrLanePercent:  {Own: true, Format: laneFormat, Check: checkLanePercent},
-	protocol.AttrLaneFallback: {Own: true, Format: laneFormat, Check: checkLaneFallback},
+	protocol.AttrLaneFilter:   {Own: true, Format: laneFormat, Check: checkLaneFilter, named: true},
+	protocol.AttrLanePercent:  {Own: true, Format: laneFormat, Check: checkLanePercent, named: true},
+	protocol.AttrLaneFallback: {Own: true, Format: laneFormat, Check: checkLaneFallback, named: true},
 
 	protocol.AttrPausedMembers: {Own: true, Format: membersFormat, Check: protocol.CheckPausedMembers},
-	protocol.AttrDeliverTo:     {Own: true, Format: membersFormat, Check: checkDeliverTo},
-	protocol.AttrMemberExpiry:  {Own: true, Format: membersFormat, Check: checkMemberExpiry, needs: "deliver.to=all"},
+	protocol.AttrDeliverTo:     {Own: true, Format: membersFormat, Check: checkDeliverTo, named: true},
+	protocol.AttrMemberExpiry:  {Own: true, Format: membersFormat, Check: checkMemberExpiry, named: true, needs: "deliver.to=all"},
 }
 
 func checkOrder(text string) error {

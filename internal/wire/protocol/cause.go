@@ -53,6 +53,9 @@ const (
 	ErrNoMemory         Cause = budget.Refusal
 )
 
+// OfAttribute returns the cause for an error that names an attribute of a topic or group.
+func OfAttribute(key string) Cause { return Cause("attribute " + key) }
+
 // Causes for which a transaction cannot be ended.
 const (
 	ErrDecided         Cause = "the transaction was "

@@ -266,17 +266,7 @@ func (u *settingsUpdate) keys() []string {
 
 // remark returns the remark of the response.
 func (u *settingsUpdate) remark() string {
-	var parts []string
-	if len(u.invalid) > 0 {
-		parts = append(parts, "ignored: "+strings.Join(u.invalid, "; "))
-	}
-	if len(u.restart) > 0 {
-		parts = append(parts, "takes effect after a restart: "+strings.Join(u.restart, ", "))
-	}
-	if u.warning != "" {
-		parts = append(parts, "warning: "+u.warning)
-	}
-	return strings.Join(parts, "; ")
+	return protocol.SettingsRemark(u.invalid, u.restart, u.warning)
 }
 
 func (h *SettingsHandler) setLocked(properties []config.Property, addr string) (u settingsUpdate) {

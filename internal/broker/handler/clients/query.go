@@ -155,7 +155,7 @@ func (h *QueryHandler) View(x *remoting.Exchange) (*remoting.Command, error) {
 	var broken *message.RecordError
 	switch {
 	case errors.Is(err, store.ErrNoMessage), errors.As(err, &broken), err == nil && len(h.withoutReplaced(record)) == 0:
-		return nil, protocol.Errorf(protocol.SystemError, "can not find message by the offset, %d", req.Offset)
+		return nil, protocol.Errorf(protocol.SystemError, "%s, %d", protocol.ErrNoMessageAt, req.Offset)
 	case err != nil:
 		return nil, fmt.Errorf("%w %d: %w", protocol.ErrViewFailed, req.Offset, err)
 	}

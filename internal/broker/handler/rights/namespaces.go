@@ -59,7 +59,7 @@ func (c *storedCheck) checkNamespace(x *remoting.Exchange, name string, inline b
 		return protocol.Errorf(protocol.SystemError,
 			"cannot read the message at the offset %d from the tiered store now, try again", offset)
 	}
-	return protocol.Errorf(protocol.SystemError, "can not find message by the offset, %d", offset)
+	return protocol.Errorf(protocol.SystemError, "%s, %d", protocol.ErrNoMessageAt, offset)
 }
 
 // needNamespace requires a right to the topics of the namespace that a request names, or else to all topics.

@@ -193,7 +193,7 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	// No stored message starts at this offset, so there is no topic on which to check the caller's rights. Refuse the
 	// request here, and do not rely on its handler to find nothing. A new message could be stored at this offset just
 	// before the handler runs, and the caller would get that message without any check.
-	return protocol.Errorf(protocol.SystemError, "can not find message by the offset, %d", offset)
+	return protocol.Errorf(protocol.SystemError, "%s, %d", protocol.ErrNoMessageAt, offset)
 }
 
 // WithRightToParent adds an access check to the handler of GetLiteClientInfo or GetLiteGroupInfo.

@@ -26,7 +26,7 @@ func applyAttributes(before *Config, changes map[string]string) (map[string]stri
 	for _, change := range slices.Sorted(maps.Keys(changes)) {
 		key := AttributeKey(change)
 		if _, known := attr.Group[key]; !known {
-			return nil, fmt.Errorf("unsupported key: %s", key)
+			return nil, fmt.Errorf("%w%s", protocol.ErrUnsupportedKey, key)
 		}
 		if change == protocol.AttrPausedMembers && before != nil {
 			// A tool has sent back the settings that it had read. Its list must not undo a later pause or resume.

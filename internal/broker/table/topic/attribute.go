@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/wire/attr"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Attributes of topics.
@@ -75,7 +76,7 @@ func (c Changes) apply(before map[string]string, create bool) (map[string]string
 		kind, ok := attr.Topic[key]
 		switch {
 		case !ok:
-			return nil, fmt.Errorf("unsupported key: %s", key)
+			return nil, fmt.Errorf("%w%s", protocol.ErrUnsupportedKey, key)
 		case !create && kind.Fixed:
 			return nil, fmt.Errorf("attempt to update an unchangeable attribute. key: %s", key)
 		case sign == '-':

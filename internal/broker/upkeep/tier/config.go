@@ -4,9 +4,9 @@
 package tier
 
 import (
-	"fmt"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/config/fault"
 	"github.com/goddard-mq/goddard/internal/disk/archive"
 )
 
@@ -29,7 +29,7 @@ func (c *Config) Validate() error {
 		return nil
 	}
 	if _, err := archive.Parse(c.URL); err != nil {
-		return fmt.Errorf("tieredStoreURL: %w", err)
+		return fault.Of("tieredStoreURL").Errorf("tieredStoreURL: %w", err)
 	}
 	return nil
 }

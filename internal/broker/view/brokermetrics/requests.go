@@ -120,16 +120,11 @@ func isRefusal(code int32) bool {
 	return false
 }
 
-// reasons lists the words that stand in brackets at the start of RocketMQ's refusal remarks, such as "[OVERLOAD]".
-var reasons = []string{"OVERLOAD", "TIMEOUT_CLEAN_QUEUE", "REJECTREQUEST", "PC_SYNCHRONIZED"}
-
 // refusalReason returns the value of the label "reason" for a refusal. The set of values is small, whatever text the
 // remark contains.
 func refusalReason(resp *remoting.Command) string {
-	for _, word := range reasons {
-		if strings.HasPrefix(resp.Remark, "["+word+"]") {
-			return strings.ToLower(word)
-		}
+	if word := protocol.BusyWord(resp.Remark); word != "" {
+		return strings.ToLower(word)
 	}
 	return strings.ToLower(protocol.ResponseName(resp.Code))
 }
