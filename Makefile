@@ -107,7 +107,7 @@ e2e: build ## run the end-to-end tests against bin/goddard
 	E2E_BINARY=$(CURDIR)/bin/goddard $(GO) test -tags testall -count=1 ./test/e2e/...
 
 # The commit of the last release.
-RELEASE_BUILD := bc240a54
+RELEASE_BUILD := f5eea50e
 OLD ?= $(CURDIR)/bin/goddard-$(RELEASE_BUILD)
 
 $(CURDIR)/bin/goddard-%:

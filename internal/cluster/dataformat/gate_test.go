@@ -160,7 +160,7 @@ func TestPeerHoldsBackOnlyFormatsThatItLacks(t *testing.T) {
 
 func TestFormatsOfStateRecords(t *testing.T) {
 	t.Parallel()
-	for kind, want := range map[string]int{"topic": Base, "offsets": Base, "pop": Pop, "tier": Tier, "move": V4, "journals": V4, "cutover": V4, "compacted": V4, "upgrade": V5, "subgroup": V6, "purge": V6, "unknown": V7} {
+	for kind, want := range map[string]int{"topic": Base, "offsets": Base, "pop": Pop, "tier": Tier, "move": V4, "journals": V4, "cutover": V4, "compacted": V4, "upgrade": V5, "subgroup": V6, "purge": V6, "unknown": V8} {
 		if got := OfState([]byte(kind + "\n{}")); got != want {
 			t.Errorf("kind %s needs format %d, want %d", kind, got, want)
 		}
@@ -190,14 +190,14 @@ func TestVersionFile(t *testing.T) {
 	t.Parallel()
 	for content, want := range map[string]string{
 		"3\n": "", "3\r\nmore\n": "", "1": "",
-		"4": "", "5": "", "6": "", "7": "", "8\n": "has format 8, and this binary understands formats up to 7", "three": "instead of a number", "-3": "instead of a number", "": "formatVersion",
+		"4": "", "5": "", "6": "", "7": "", "8": "", "9\n": "has format 9, and this binary understands formats up to 8", "three": "instead of a number", "-3": "instead of a number", "": "formatVersion",
 	} {
 		g := newGroup(t)
 		if err := os.WriteFile(versionPath(g.o.Root), []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		_, err := Open(g.o)
-		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) || errors.Is(err, ErrNewer) != (content == "8\n") {
+		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) || errors.Is(err, ErrNewer) != (content == "9\n") {
 			t.Errorf("%q: %v, want %q", content, err, want)
 		}
 	}

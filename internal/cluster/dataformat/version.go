@@ -33,19 +33,21 @@ const (
 	V5 = 5
 	// V6 adds the state records in v6Kinds, and the attributes of consumer groups that need them.
 	V6 = 6
-	// V7 adds all other kinds of state records, and fields that version 1.1 would ignore. See Waiting.
+	// V7 adds fields that version 1.1 would ignore. See Waiting.
 	V7 = 7
+	// V8 adds all other kinds of state records, and the safe defaults, which version 1.2 would ignore.
+	V8 = 8
 	// LastAutomatic is the highest format that rises as soon as a feature needs it. Higher formats wait until the upgrade is finished.
 	LastAutomatic = V4
 	// Current is the highest format that this binary understands.
-	Current = V7
+	Current = V8
 )
 
 // Reported returns the format in an optional field of a request or response, which is 0 if the sender did not set it.
 func Reported(field int) int { return max(field, Base) }
 
 // OfState returns the format that a state record needs. The first line of its content is its kind. A kind that is not named here needs
-// V7, so a new kind cannot be copied into an unmarked directory by mistake.
+// V8, so a new kind cannot be copied into an unmarked directory by mistake.
 func OfState(content []byte) int {
 	kind, _, _ := bytes.Cut(content, []byte{'\n'})
 	switch {
@@ -62,7 +64,7 @@ func OfState(content []byte) int {
 	case slices.Contains(v6Kinds, string(kind)):
 		return V6
 	}
-	return V7
+	return V8
 }
 
 var v6Kinds = []string{"subgroup", "purge"}

@@ -14,6 +14,7 @@ var features = []struct {
 	{V7, "limits of namespaces"},
 	{V7, "logins and jobs of the console at every server"},
 	{V7, "merged requests above 60 KiB"},
+	{V8, "the safe defaults"},
 }
 
 // Waiting returns the features that need a higher format than finished.
