@@ -13,6 +13,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/replica/isolation"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -49,6 +50,9 @@ func (b *Broker) createIsolation(context.Context, *Deps) error {
 // the master, which would mix them. A master also raises the data format, so that no such server can join afterwards.
 // checkUpgradeFor may block.
 func (b *Broker) checkUpgradeFor(setting config.KV) error {
+	if setting.Key == safedefaults.Marker {
+		return b.checkUpgradeForDefaults(setting)
+	}
 	if setting.Key != namespace.Setting {
 		return nil
 	}
@@ -65,13 +69,16 @@ func (b *Broker) checkUpgradeFor(setting config.KV) error {
 	return nil
 }
 
-// checkUpgradeForLimits implements admin.NamespaceHandler.CheckUpgrade. A slave without controllers learns of a new
-// format only from its master's log, so it relies on the check of its master, which tools ask first.
-func (b *Broker) checkUpgradeForLimits() error {
+// checkUpgradeForLimits implements admin.NamespaceHandler.CheckUpgrade.
+func (b *Broker) checkUpgradeForLimits() error { return b.requireFinishedAtMaster(dataformat.V7) }
+
+// requireFinishedAtMaster is like requireFinished, but returns nil at a slave without controllers. Such a slave learns
+// of a new format only from its master's log, so it relies on the check of its master, which tools ask first.
+func (b *Broker) requireFinishedAtMaster(format int) error {
 	if !b.role.IsMaster() && !b.cfg.Load().Replication.Controller {
 		return nil
 	}
-	return b.requireFinished(dataformat.V7)
+	return b.requireFinished(format)
 }
 
 // requireFinished returns an error unless the upgrade to a data format is finished. A master also raises its format.

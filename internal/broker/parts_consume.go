@@ -42,6 +42,8 @@ func (b *Broker) createBroadcasts(_ context.Context, d *Deps) error {
 		Store:       b.store,
 		Now:         func() int64 { return now().UnixMilli() },
 		SaveOffsets: b.state.SaveOffsets,
+
+		MemberExpiry: func() time.Duration { return b.cfg.Load().Groups.MemberExpiry },
 	})
 	b.broadcasts = s
 	b.state.Add(state.Component{

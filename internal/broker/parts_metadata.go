@@ -19,9 +19,12 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/replica/metasync"
 	"github.com/goddard-mq/goddard/internal/broker/replica/role"
 	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // inheritSettings applies the settings that are saved with the data, before anything uses them.
@@ -45,6 +48,9 @@ func (b *Broker) inheritSettings(_ context.Context, d *Deps) error {
 			}
 			return calls, err
 		},
+	}
+	if d.NewSafeStore {
+		deps.Seed = map[string]string{safedefaults.Marker: safedefaults.Safe}
 	}
 	if d.Mirror != nil {
 		deps.Seed = d.Mirror.Settings
@@ -79,7 +85,12 @@ func (b *Broker) followSettings(_ context.Context, d *Deps) error {
 	b.sharing = &admin.Sharing{Group: cfg.Identity.Name, Store: d.Metadata, Running: b.background.Context, Settings: metasync.NewSettings(metasync.SettingsDeps{
 		Logger: b.log, Store: d.Metadata, Cluster: cfg.Identity.Cluster, Group: cfg.Identity.Name, Controlled: cfg.Replication.Controller,
 		FS: d.FS, ChangesPath: cfg.Identity.ChangesPath, Pinned: d.Pinned, Refused: func(key string) bool { return admin.CheckSetting(b.cfg, key) != nil },
-		Original: d.originalValues,
+		Original: func(keys []string) ([]config.KV, error) {
+			if b.inherited == nil { // inheritSettings applies the set of defaults later
+				return d.originalValues(keys, safedefaults.RocketMQ)
+			}
+			return d.originalValues(keys, b.cfg.Load().Defaults)
+		},
 		Discarded: func(keys []string) {
 			if b.inherited == nil {
 				b.unsetAtStart = keys
@@ -103,12 +114,15 @@ func (b *Broker) followSettings(_ context.Context, d *Deps) error {
 }
 
 // originalValues returns the values that settings have without the changes by requests. It leaves out unknown keys.
-func (d *Deps) originalValues(keys []string) (values []config.KV, err error) {
+func (d *Deps) originalValues(keys []string, set string) (values []config.KV, err error) {
 	original := new(DefaultConfig())
 	if d.Original != nil {
-		if original, err = d.Original(); err != nil {
-			return nil, fmt.Errorf("read the server's configuration: %w", err)
-		}
+		original, err = d.Original(set)
+	} else {
+		err = safedefaults.Apply(original, set, nil)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the server's configuration: %w", err)
 	}
 	for _, key := range keys {
 		if value, known := config.Get(original, key); known {
@@ -116,6 +130,31 @@ func (d *Deps) originalValues(keys []string) (values []config.KV, err error) {
 		}
 	}
 	return values, nil
+}
+
+// unsharedSettings returns the settings that a mirror or a backup must add to the metadata, see
+// metasync.Settings.Unshared. They include the marker of a single server, which further broker groups will need.
+func (b *Broker) unsharedSettings() (map[string]string, error) {
+	changed, err := b.sharing.Settings.Unshared()
+	if changed != nil && b.cfg.Load().Defaults == safedefaults.Safe {
+		changed[safedefaults.Marker] = safedefaults.Safe
+	}
+	return changed, err
+}
+
+// checkUpgradeForDefaults returns an error if a setting would turn on the safe defaults while a server of version 1.2
+// can still become the master, which would ignore them. It may block.
+func (b *Broker) checkUpgradeForDefaults(setting config.KV) error {
+	next := *b.cfg.Load()
+	before := next.Defaults
+	_, _ = config.Set(&next, setting.Key, setting.Value) // the caller reports an invalid value
+	if before == safedefaults.Safe || next.Defaults != safedefaults.Safe {
+		return nil
+	}
+	if err := b.requireFinishedAtMaster(dataformat.V8); err != nil {
+		return protocol.Errorf(protocol.IllegalOperation, "cannot adopt the safe defaults yet: %v", err)
+	}
+	return nil
 }
 
 // openAgreements adds the replicated table whose task compares the topics and groups of a master with the metadata.

@@ -19,6 +19,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/cluster/metadata"
+	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/observe/events"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -243,6 +245,12 @@ func (j *joiner) create(others []protocol.ControllerJoinResponse) error {
 	if j.beginsEmpty(others) {
 		s.finishUpgrade(dataformat.Current)
 	}
+	if j.cfg.SafeDefaults && !j.cfg.Mirror && allNew(others) {
+		marker := metadata.Put(metadata.Settings, safedefaults.Marker, metadata.Setting{Value: safedefaults.Safe})
+		if err := s.changeMetadata(&ChangeMetadata{Change: metadata.Change{Ops: []metadata.Op{marker}}}); err != nil {
+			return err
+		}
+	}
 	if j.cfg.Mirror { // the promotion chooses the first masters
 		s.Mirror, s.GroupCount, s.Groups, s.Placement = new(Mirror), 1, nil, nil
 	}
@@ -259,8 +267,12 @@ func (j *joiner) create(others []protocol.ControllerJoinResponse) error {
 // beginsEmpty reports whether a new cluster has nothing that an earlier version has written or must read. others are
 // the other founders.
 func (j *joiner) beginsEmpty(others []protocol.ControllerJoinResponse) bool {
-	return !j.cfg.Mirror && !j.cfg.HasData && len(j.cfg.Stored) == 0 &&
-		!slices.ContainsFunc(others, func(h protocol.ControllerJoinResponse) bool {
-			return h.HasData || h.Groups != "" || h.Format < dataformat.Current
-		})
+	return !j.cfg.Mirror && !j.cfg.HasData && len(j.cfg.Stored) == 0 && allNew(others)
+}
+
+// allNew reports whether none of the servers has messages or runs an older version.
+func allNew(servers []protocol.ControllerJoinResponse) bool {
+	return !slices.ContainsFunc(servers, func(h protocol.ControllerJoinResponse) bool {
+		return h.HasData || h.Groups != "" || h.Format < dataformat.Current
+	})
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/scrub"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/controller"
 	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/node/metrics"
@@ -163,6 +164,8 @@ func (n *node) startBroker(ctx context.Context, name string, cfg *broker.Config,
 		InFile:    n.cfg.InFile,
 		Original:  n.originalSettings(own),
 
+		NewSafeStore: n.cfg.createsSafeStore(),
+
 		ScrubParts:  []scrub.Part{n.scrubPart()},
 		Metrics:     metrics.ForBroker(n.registry, cfg.Identity.Cluster, cfg.Identity.Name),
 		ClockOffset: n.clock.Offset,
@@ -184,16 +187,12 @@ func (n *node) startBroker(ctx context.Context, name string, cfg *broker.Config,
 }
 
 // originalSettings returns broker.Deps.Original for a broker with some own settings.
-func (n *node) originalSettings(own []config.KV) func() (*broker.Config, error) {
-	load := n.cfg.LoadFurther
-	if load == nil {
+func (n *node) originalSettings(own []config.KV) func(set string) (*broker.Config, error) {
+	if n.cfg.LoadFurther == nil {
 		return nil
 	}
 	withoutChanges := append(slices.Clone(own), config.KV{Key: "brokerConfigPath"})
-	return func() (*broker.Config, error) {
-		loaded, err := load(withoutChanges)
-		return loaded.Broker, err
-	}
+	return func(set string) (*broker.Config, error) { return n.cfg.loadWithDefaults(withoutChanges, set) }
 }
 
 // inServerGroup reports whether the broker belongs to the first group of the cluster. Otherwise, this server has a group of its own,
@@ -267,18 +266,20 @@ func (n *node) ownSettings(number int, group string) []config.KV {
 	return own
 }
 
-// changesFor returns the values that changed settings have for a broker: requests may have changed them for one broker only.
+// changesFor returns the values that changed settings have for a broker: requests may have changed them for one broker only,
+// and a removed setting returns to the default in the broker's set.
 func (n *node) changesFor(b *brokerPart, changes []config.KV) ([]config.KV, error) {
-	if b.own == nil || len(changes) == 0 {
+	dependsOnSet := slices.ContainsFunc(changes, func(kv config.KV) bool { return safedefaults.Has(kv.Key) })
+	if len(changes) == 0 || n.cfg.LoadFurther == nil || (b.own == nil && !dependsOnSet) {
 		return changes, nil
 	}
-	loaded, err := n.cfg.LoadFurther(b.own)
+	loaded, err := n.cfg.loadWithDefaults(b.own, b.Config().Defaults)
 	if err != nil {
 		return nil, err
 	}
 	changes = slices.Clone(changes)
 	for i := range changes {
-		changes[i].Value, _ = config.Get(loaded.Broker, changes[i].Key)
+		changes[i].Value, _ = config.Get(loaded, changes[i].Key)
 	}
 	return changes, nil
 }

@@ -57,6 +57,10 @@ type Config struct {
 	Pinned []string
 	// InFile are the keys of the broker's settings in its configuration file.
 	InFile []string
+	// Given are the keys of the broker's settings that have a safe default, and a value from any source.
+	Given []string
+	// NewDefaults is the set of defaults if this start creates a cluster or a single server; "": the built-in ones.
+	NewDefaults string
 	// LoadFurther loads the settings again, for the Broker of a further group, which has some own settings. Needed with Cluster or
 	// ControllerDir.
 	LoadFurther func(own []config.KV) (Config, error)

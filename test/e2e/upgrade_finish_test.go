@@ -24,7 +24,7 @@ import (
 var finishUpgrade = []string{"cluster", "upgrade", "finish", "--yes"}
 
 // needNewFormat lists commands whose effects the last release would not understand.
-var needNewFormat = []string{"namespace limit test --topics 50"}
+var needNewFormat = []string{"config set defaultSettings=safe --yes"}
 
 // needLastFormat lists commands that work during an upgrade, and whose effects the last release must understand.
 var needLastFormat = []string{
@@ -32,6 +32,7 @@ var needLastFormat = []string{
 	"group create caches -a deliver.to=all",
 	"group pause billing --member laptop",
 	"config set enableNamespaces=true --yes",
+	"namespace limit test --topics 50",
 }
 
 // lastRelease returns the path of the program of the last release, or skips the test.
@@ -129,7 +130,7 @@ func TestWayBackOfCluster(t *testing.T) {
 	for _, command := range needNewFormat {
 		first.awaitOutput(false, dataformat.ErrNotFinished.Error(), strings.Fields(command)...)
 	}
-	awaitFormat(t, dataformat.V6, c.servers...)
+	awaitFormat(t, dataformat.V7, c.servers...)
 
 	c.servers[2].kill()
 	first.awaitOutput(false, "cannot be finished yet: start", finishUpgrade...)

@@ -41,6 +41,9 @@ type Config struct {
 	Backup       BackupConfig
 	Upgrade      upgrade.Config
 	Scrub        scrub.Config
+
+	// Defaults selects the defaults of the settings that nobody has set, see package safedefaults. Goddard's own key.
+	Defaults string `rmq:"defaultSettings,oneof=rocketmq|safe"`
 }
 
 // IdentityConfig holds the names, addresses and permissions of the broker.
@@ -96,7 +99,9 @@ type GroupConfig struct {
 	// LockLife is the time after which the queue lock of a client that crashed expires. At least 30 s, because clients rely on a
 	// lock for that long. In RocketMQ this is a system property.
 	LockLife time.Duration `rmq:"rocketmq.broker.rebalance.lockMaxLiveTime,ms,min=30000"`
-	Check    CheckConfig
+	// MemberExpiry is the default of the group attribute member.expiry. Goddard's own key.
+	MemberExpiry time.Duration `rmq:"memberExpirySeconds,s,min=1,max=604800"`
+	Check        CheckConfig
 }
 
 // CheckConfig holds the settings of package groupcheck. The keys are Goddard's own.

@@ -29,6 +29,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/tier"
 	"github.com/goddard-mq/goddard/internal/broker/view/groupcheck"
 	"github.com/goddard-mq/goddard/internal/config/fault"
+	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -40,6 +41,7 @@ const DefaultPort = 10911
 // DefaultConfig returns RocketMQ's defaults. Those of the store differ, see store.DefaultConfig.
 func DefaultConfig() Config {
 	return Config{
+		Defaults: safedefaults.RocketMQ,
 		Identity: IdentityConfig{
 			Cluster: "DefaultCluster", Name: hostName(), Role: AsyncMaster, Bind: "0.0.0.0", Port: DefaultPort,
 			Perm: protocol.PermReadWrite, RegionID: "DefaultRegion", TraceOn: true,
@@ -58,7 +60,8 @@ func DefaultConfig() Config {
 			SplitMetadata: true, SplitMetadataSize: 2000,
 		},
 		Groups: GroupConfig{
-			AutoCreate: true, AutoCreateLimit: 100_000, CreateSystem: true, NotifyChange: true, RealTimeNotify: true, ServerSideReset: true,
+			MemberExpiry: protocol.DefaultMemberExpiry,
+			AutoCreate:   true, AutoCreateLimit: 100_000, CreateSystem: true, NotifyChange: true, RealTimeNotify: true, ServerSideReset: true,
 			LockLife: group.LockLife,
 			Check:    CheckConfig(groupcheck.DefaultLimits),
 		},

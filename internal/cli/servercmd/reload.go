@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/node"
 )
 
@@ -32,6 +33,11 @@ func valuesOf(c *node.Config) roleValues {
 	}
 	if c.Broker != nil {
 		v.broker = valueMap(c.Broker)
+		for _, e := range safedefaults.Table {
+			if !slices.Contains(c.Given, e.Key) {
+				v.broker[e.Key] = "" // The value depends on the broker's set of defaults.
+			}
+		}
 	}
 	return v
 }
@@ -44,10 +50,10 @@ func valueMap(ptr any) map[string]string {
 	return values
 }
 
-// changed returns the settings that differ from old.
-func changed(old map[string]string, ptr any) (changes []config.KV) {
+// changed returns the settings in the Config at ptr whose entries in old and next differ.
+func changed(old, next map[string]string, ptr any) (changes []config.KV) {
 	for _, kv := range config.List(ptr) {
-		if kv.Value != old[kv.Key] {
+		if next[kv.Key] != old[kv.Key] {
 			changes = append(changes, kv)
 		}
 	}
@@ -76,16 +82,17 @@ func (r *reloader) reload(ctx context.Context, logger *slog.Logger) {
 		return
 	}
 	var c node.Changes
+	values := valuesOf(&next.node)
 	if next.node.NameServer != nil {
-		c.NameServer = changed(r.old.nameServer, next.node.NameServer)
+		c.NameServer = changed(r.old.nameServer, values.nameServer, next.node.NameServer)
 	}
 	if next.node.Broker != nil {
-		c.Broker = changed(r.old.broker, next.node.Broker)
+		c.Broker = changed(r.old.broker, values.broker, next.node.Broker)
 	}
 	logger.Info("SIGHUP: settings loaded again", "changed", len(c.NameServer)+len(c.Broker))
 	select {
 	case r.changes <- c:
-		r.old = valuesOf(&next.node)
+		r.old = values
 	case <-ctx.Done():
 	}
 }

@@ -163,6 +163,9 @@ func hint(err error) error {
 
 // print prints all settings of each role, and the warnings about them.
 func (s *settings) print(out, errOut io.Writer) error {
+	if err := s.showDefaults(); err != nil {
+		return err
+	}
 	for _, warning := range s.warnings {
 		_, _ = fmt.Fprintln(errOut, "goddard:", warning)
 	}

@@ -43,6 +43,7 @@ type serverFlags struct {
 	groups           int
 	replicas         int
 	rack             string
+	defaults         defaultsFlag
 	mirror           mirrorFlags
 	httpListen       string
 	grpc             grpcFlags
@@ -133,6 +134,7 @@ func (f *serverFlags) addTo(cmd *cobra.Command, r roles) {
 		flags.StringVar(&f.rack, "rack", "",
 			"`NAME` shared by servers that can fail together, such as a rack or a zone; the replicas of a "+
 				"group are placed in different racks")
+		f.defaults.addTo(flags)
 		f.mirror.addTo(flags)
 	}
 	if r.controller {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/node"
 	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
 )
@@ -228,6 +229,7 @@ func (f *serverFlags) completeNode(s *settings, flags *pflag.FlagSet, r roles, e
 	if s.node.Mirror, err = f.mirror.config(s.node.Cluster, environ); err != nil {
 		return err
 	}
+	f.setDefaults(s, flags)
 	if r.proxy {
 		if err := f.addProxy(s, flags, environ); err != nil {
 			return err
@@ -251,6 +253,9 @@ func (s *settings) completeBroker() {
 	// includes the changes made at run time.
 	s.extras.exporter.Type = b.Metrics.Exporter
 	for _, kv := range config.List(b) {
+		if safedefaults.Has(kv.Key) && s.isGiven(kv.Key) {
+			s.node.Given = append(s.node.Given, kv.Key)
+		}
 		source, _ := s.loaded.Source(config.Target{Config: b}, kv.Key)
 		switch source {
 		case config.FromFlag, config.FromEnvironment:

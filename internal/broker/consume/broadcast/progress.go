@@ -57,7 +57,7 @@ func (s *Service) sweep(group string) error {
 		// Set the group's own offsets to those of the slowest member that reads each topic. Leave out departed members,
 		// because otherwise the group's offsets could not advance.
 		s.follow(group, members, func(topic string) []string { return s.readers(group, topic) })
-		s.expire(group, g.MemberExpiry())
+		s.expire(group, s.memberExpiry(g))
 	case g != nil && len(members) > 0:
 		// The attribute was removed. From now on the members share the messages, beginning with the oldest message that
 		// one of them lacks.

@@ -65,7 +65,7 @@ func (s *Service) Save(g *group.Config) error {
 //  5. rewindAdopted moves the offsets back to 10:00:00, so B receives the message. If B has already received it through
 //     its member from step 2, B gets it twice.
 func (s *Service) rewindAdopted(g *group.Config, batch []saving) error {
-	oldest := s.d.Now() - g.MemberExpiry().Milliseconds()
+	oldest := s.d.Now() - s.memberExpiry(g).Milliseconds()
 	moved := false
 	for _, m := range batch {
 		if m.adopted {

@@ -28,6 +28,8 @@ type Deps struct {
 	Now       func() int64 // returns the time of day in Unix milliseconds
 	// SaveOffsets blocks until the offset table is on disk and at the replicas.
 	SaveOffsets func() error
+	// MemberExpiry returns the setting memberExpirySeconds.
+	MemberExpiry func() time.Duration
 }
 
 // Service holds the members of all groups with deliver.to=all. All methods may be called concurrently.
@@ -149,9 +151,17 @@ func (s *Service) Admit(g *group.Config, q Request) (Admission, error) {
 		return Admission{}, err
 	}
 	observe(m)
-	since := m.noteTopic(q, max(first.earliest, now-g.MemberExpiry().Milliseconds()))
+	since := m.noteTopic(q, max(first.earliest, now-s.memberExpiry(g).Milliseconds()))
 	m.ask(q.Topic, now, q.Until)
 	return Admission{Name: m.name, Label: m.label(), Since: since, Unsaved: m.unsaved}, nil
+}
+
+// memberExpiry returns how long a group keeps a departed member.
+func (s *Service) memberExpiry(g *group.Config) time.Duration {
+	if _, set := g.Attributes[protocol.AttrMemberExpiry]; set {
+		return g.MemberExpiry()
+	}
+	return s.d.MemberExpiry()
 }
 
 func checkClient(group, id string) error {

@@ -124,7 +124,7 @@ func (s *Service) inherit(g *group.Config, client, topic string) string {
 		}
 		observe(m)
 		departed := !m.present(now) && m.mayPrecede(client, own.Since)
-		leftOver := now-m.adoptedAt < g.MemberExpiry().Milliseconds() && m.readsUntil[topic] == 0
+		leftOver := now-m.adoptedAt < s.memberExpiry(g).Milliseconds() && m.readsUntil[topic] == 0
 		if (departed || leftOver) && (from == nil || m.precedes(from)) {
 			from = m
 		}

@@ -24,6 +24,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/replica/role"
 	"github.com/goddard-mq/goddard/internal/broker/state/inventory"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/vsync"
@@ -281,7 +282,7 @@ func (h *SettingsHandler) setLocked(properties []config.Property, addr string) (
 			u.invalid = append(u.invalid, err.Error())
 		case !known:
 			h.Logger.Warn("unknown setting ignored", "key", p.Key, "addr", addr)
-		case changed || h.unsaved.Has(p.Key):
+		case changed || h.unsaved.Has(p.Key) || h.Inherited.Claim(p.Key):
 			restart := h.Config.Pending(p.Key)
 			h.Logger.Info("setting changed", "key", p.Key, "value", config.Shown(p.Key, p.Value), "addr", addr, "restart", restart)
 			u.changed = append(u.changed, config.KV{Key: p.Key, Value: strings.TrimSpace(p.Value)})
@@ -291,6 +292,9 @@ func (h *SettingsHandler) setLocked(properties []config.Property, addr string) (
 		case h.Config.Pending(p.Key): // it may have come from the cluster just before
 			u.restart = append(u.restart, p.Key)
 		}
+	}
+	if slices.Contains(u.keys(), safedefaults.Marker) {
+		h.Inherited.FollowMarker()
 	}
 	return u
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/broker/replica/metasync"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -62,7 +63,7 @@ func (h *SettingsHandler) checkUnset(x *remoting.Exchange, keys []string) error 
 			return protocol.Errorf(protocol.InvalidParameter, "brokers have no setting %.100q", key)
 		}
 		// A broker with namespaces gives the cluster that value again as soon as the cluster has none.
-		if !metasync.MayUnset(key) || key == namespace.Setting {
+		if !metasync.MayUnset(key) || key == namespace.Setting || key == safedefaults.Marker {
 			return protocol.Errorf(protocol.InvalidParameter,
 				"%s cannot be unset, because other servers depend on it: use 'goddard config set'", key)
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/cluster/migration"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
@@ -32,7 +33,7 @@ type Deps[T any] struct {
 	FS       vfs.FS
 	Root     string // of the store
 	Config   *config.Live[T]
-	Defaults *T
+	Defaults *T // has the built-in values
 	// Chosen has the keys that an operator has set, possibly to their defaults. Other values than the default count as chosen, too.
 	Chosen []string
 	// Unset has the keys that an operator has unset while the broker did not run. Their saved values are not used.
@@ -41,7 +42,8 @@ type Deps[T any] struct {
 	Reopened bool
 	// Decides is set for a master without controllers. Its removed settings return to their defaults at once.
 	Decides bool
-	// Seed has values to inherit if none are saved: those that the source of a mirror had when its group was found.
+	// Seed has values to inherit if none are saved: those that the source of a mirror had when its group was found, or
+	// the marker of a new store.
 	Seed map[string]string
 
 	// The following functions are not called by Open.
@@ -63,15 +65,17 @@ type content struct {
 
 // Settings has the settings of a broker that belong to its data.
 type Settings[T any] struct {
-	d        Deps[T]
-	keys     []string
-	defaults map[string]string
-	master   atomic.Pointer[state.Master]        // nil until the tables were copied
-	left     atomic.Pointer[[]config.Difference] // after the last Adopt
-	changed  chan struct{}                       // has an element after a change here, or at the master
-	reopen   chan string                         // has the key of an inherited setting that is read at the start only
+	d       Deps[T]
+	keys    []string
+	builtIn map[string]string
+	master  atomic.Pointer[state.Master]        // nil until the tables were copied
+	left    atomic.Pointer[[]config.Difference] // after the last Adopt
+	changed chan struct{}                       // has an element after a change here, or at the master
+	reopen  chan string                         // has the key of an inherited setting that is read at the start only
 
 	mu           vsync.Mutex
+	set          string            // the set of defaults in use, see package safedefaults
+	defaults     map[string]string // those of that set
 	values       map[string]string // as last seen in Config
 	own, removed map[string]bool
 	saved        string // content of the file
@@ -82,21 +86,36 @@ type Settings[T any] struct {
 func Open[T any](d Deps[T]) *Settings[T] {
 	s := &Settings[T]{d: d, changed: make(chan struct{}, 1), reopen: make(chan string, 1), own: map[string]bool{}, removed: map[string]bool{}}
 	s.keys = slices.DeleteFunc(config.DataKeys(), func(key string) bool { return config.ScopeOf(key) == config.Layout })
-	s.defaults, s.values = s.valuesIn(d.Defaults), s.valuesIn(d.Config.Configured())
+	s.builtIn, s.values = s.valuesIn(d.Defaults), s.valuesIn(d.Config.Configured())
 	last := s.load()
+	s.openDefaults(last)
 	for key, value := range s.values {
+		if key == safedefaults.Marker {
+			continue
+		}
 		wasOwn, chosen, index := slices.Contains(last.Own, key), slices.Contains(d.Chosen, key), config.ScopeOf(key) == config.Index
 		inherited, found := last.Values[key]
-		switch {
-		case value != s.defaults[key] && (!d.Reopened || wasOwn), chosen && !index:
+		given := value != s.builtIn[key]
+		if d.Reopened { // An own setting with a safe default may have its built-in value.
+			given = wasOwn && (given || (safedefaults.Has(key) && !slices.Contains(d.Unset, key)))
+		}
+		if given || (chosen && !index) {
 			s.own[key] = true
+			continue
+		}
+		if safedefaults.Has(key) && value != s.defaults[key] {
+			s.setAtStart(key, s.defaults[key])
+		}
+		switch {
 		case wasOwn && (d.Decides || chosen): // removed, or an index that the operator has switched off
 		case slices.Contains(d.Unset, key):
 		case found && inherited != s.defaults[key]:
 			if !index && (wasOwn || slices.Contains(last.Removed, key)) {
 				s.removed[key] = true
 			}
-			s.restore(key, inherited)
+			if s.setAtStart(key, inherited) {
+				d.Logger.Info("a setting that is not set here keeps the value of the data", "key", key, "value", inherited)
+			}
 		}
 	}
 	s.values = s.valuesIn(d.Config.Configured())
@@ -104,12 +123,13 @@ func Open[T any](d Deps[T]) *Settings[T] {
 	return s
 }
 
-func (s *Settings[T]) restore(key, value string) {
-	if err := s.d.Config.Update(func(c *T) error { _, err := config.Set(c, key, value); return err }); err != nil {
+// setAtStart changes a setting before anything has read it, and reports whether the value is valid.
+func (s *Settings[T]) setAtStart(key, value string) bool {
+	err := s.d.Config.Update(func(c *T) error { _, err := config.Set(c, key, value); return err })
+	if err != nil {
 		s.d.Logger.Warn("cannot inherit a setting of the data", "key", key, "err", err)
-		return
 	}
-	s.d.Logger.Info("a setting that is not set here keeps the value of the data", "key", key, "value", value)
+	return err == nil
 }
 
 func (s *Settings[T]) valuesIn(cfg *T) map[string]string {
@@ -122,7 +142,9 @@ func (s *Settings[T]) valuesIn(cfg *T) map[string]string {
 	return values
 }
 
-func (s *Settings[T]) path() string { return filepath.Join(s.d.Root, "config", fileName) }
+func pathIn(root string) string { return filepath.Join(root, "config", fileName) }
+
+func (s *Settings[T]) path() string { return pathIn(s.d.Root) }
 
 func encode(c content) []byte { return javajson.Marshal(&c, javajson.Standard) }
 
@@ -174,6 +196,7 @@ func (s *Settings[T]) update(change func()) {
 			delete(s.removed, key)
 		}
 	}
+	s.followMarkerLocked()
 	change()
 	s.saveLocked()
 }
@@ -213,8 +236,9 @@ func (s *Settings[T]) Adopt(master map[string]string) (err error) {
 	}
 	mirrors := s.d.Mirrors()
 	s.update(func() {
+		offered := s.adoptMarkerLocked(master)
 		for _, key := range s.keys {
-			value, take := s.inheritedLocked(key, master, mirrors)
+			value, take := s.inheritedLocked(key, offered, mirrors)
 			changed := take && value != s.values[key] && s.setLocked(key, value, "inherited from the master")
 			if (changed || take && config.ScopeOf(key) == config.Index) && s.d.Config.Pending(key) {
 				err = ErrReopen

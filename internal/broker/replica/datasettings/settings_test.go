@@ -23,9 +23,10 @@ type testConfig struct {
 	Checks int    `rmq:"transactionCheckMax"`
 	LMQ    bool   `rmq:"enableLmq,restart,fixed"`
 	Port   int    `rmq:"listenPort"`
+	Set    string `rmq:"defaultSettings"`
 }
 
-var testDefaults = testConfig{Levels: "1s", Hours: 72, Checks: 15}
+var testDefaults = testConfig{Levels: "1s", Hours: 72, Checks: 15, Set: "rocketmq"}
 
 type broker struct {
 	*Settings[testConfig]

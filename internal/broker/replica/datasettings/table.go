@@ -14,6 +14,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -156,7 +157,7 @@ func (s *Settings[T]) lead(ctx context.Context) error {
 // inheritedKeys returns the keys of the inherited values that may return to their defaults.
 func inheritedKeys(c content) (keys []string) {
 	for key := range c.Values {
-		if !slices.Contains(c.Own, key) && config.ScopeOf(key) != config.Index {
+		if !slices.Contains(c.Own, key) && config.ScopeOf(key) != config.Index && key != safedefaults.Marker {
 			keys = append(keys, key)
 		}
 	}
