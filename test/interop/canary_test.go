@@ -20,7 +20,7 @@ import (
 
 // TestCanaryRelease runs a canary release with the classic and the gRPC Java client, on three servers with access
 // control and TLS. A server with a master is killed while the lane has unread messages. Each message must be handled
-// by its own side, and never by the other side.
+// by its own group, and never by the other group.
 func TestCanaryRelease(t *testing.T) {
 	grpc := grpcJava(t, "GrpcCanary") // before TestExamples installs the same client
 	t.Parallel()
@@ -32,7 +32,7 @@ func TestCanaryRelease(t *testing.T) {
 		"--set", "tls.server.certPath="+cert.CertFile,
 		"--set", "tls.server.keyPath="+cert.KeyFile,
 		"--set", "mappedFileSizeCommitLog=16777216")
-	release := &canaryRelease{t: t, sides: map[string]string{}, env: []string{
+	release := &canaryRelease{t: t, suffixes: map[string]string{}, env: []string{
 		"GODDARD_ACCESS_KEY=root", "GODDARD_SECRET_KEY=secret-of-root",
 		"GODDARD_TLS_CA_FILE=" + ca.CertFile, "NAMESRV_ADDR=" + addr,
 	}}
@@ -48,34 +48,34 @@ func TestCanaryRelease(t *testing.T) {
 	grpc.Args = append(grpc.Args, addr, "orders")
 	release.services = map[string]*jvm{"classic": launchJVM(t, classic), "grpc": launchJVM(t, grpc)}
 
-	release.deploy("start", baseSide)
-	release.produce("before", baseSide)
+	release.deploy("start", baseSuffix)
+	release.produce("before", baseSuffix)
 	release.awaitHandled()
 
 	for service := range release.services {
-		release.run("group", "create", service+laneSide, "--lane-of", service,
+		release.run("group", "create", service+laneSuffix, "--lane-of", service,
 			"--lane-filter", "env = 'canary'", "--lane-fallback", "never")
 	}
-	release.produce("waiting", laneSide)
+	release.produce("waiting", laneSuffix)
 	cluster.KillServerOf(master)
 	release.awaitMasters()
-	release.deploy("start", laneSide)
-	release.produce("after-failover", laneSide)
+	release.deploy("start", laneSuffix)
+	release.produce("after-failover", laneSuffix)
 	release.awaitHandled()
 
-	release.deploy("stop", laneSide)
-	release.produce("left-unread", baseSide)
+	release.deploy("stop", laneSuffix)
+	release.produce("left-unread", baseSuffix)
 	for service := range release.services {
-		release.run("group", "delete", service+laneSide, "--yes")
+		release.run("group", "delete", service+laneSuffix, "--yes")
 	}
-	release.produce("after-release", baseSide)
+	release.produce("after-release", baseSuffix)
 	release.awaitHandled()
 }
 
-// A side is the suffix that turns the name of a service into the name of a consumer group.
+// A suffix turns the name of a service into the name of a consumer group.
 const (
-	baseSide = ""
-	laneSide = "-canary"
+	baseSuffix = ""
+	laneSuffix = "-canary"
 )
 
 // canaryRelease drives the services of TestCanaryRelease, which all consume the topic orders.
@@ -83,7 +83,7 @@ type canaryRelease struct {
 	t        *testing.T
 	env      []string          // of the commands
 	services map[string]*jvm   // by the name of their base group
-	sides    map[string]string // by the body of each message: the side that must handle the message
+	suffixes map[string]string // by the body of each message: the suffix of the group that must handle it
 }
 
 func (r *canaryRelease) run(args ...string) {
@@ -91,25 +91,26 @@ func (r *canaryRelease) run(args ...string) {
 	rig.GoddardWith(r.t, r.env, args...)
 }
 
-// deploy starts or stops the consumer of one side in each service.
-func (r *canaryRelease) deploy(action, side string) {
+// deploy starts or stops the consumer of one group in each service.
+func (r *canaryRelease) deploy(action, suffix string) {
 	r.t.Helper()
 	for service, process := range r.services {
-		fmt.Fprintln(process.in, action, service+side)
+		fmt.Fprintln(process.in, action, service+suffix)
 	}
 	for _, process := range r.services {
 		process.expect(r.t, "done")
 	}
 }
 
-// produce sends messages of both environments to all queues. Those of the canary must be handled by canarySide.
-func (r *canaryRelease) produce(phase, canarySide string) {
+// produce sends messages of both environments to all queues. Those of the canary must be handled by the group
+// with canarySuffix.
+func (r *canaryRelease) produce(phase, canarySuffix string) {
 	r.t.Helper()
-	for environment, side := range map[string]string{"stable": baseSide, "canary": canarySide} {
+	for environment, suffix := range map[string]string{"stable": baseSuffix, "canary": canarySuffix} {
 		var lines strings.Builder
 		for i := range 12 {
 			body := fmt.Sprintf("%s-%s-%d", phase, environment, i)
-			r.sides[body] = side
+			r.suffixes[body] = suffix
 			fmt.Fprintln(&lines, body)
 		}
 		cmd := exec.CommandContext(r.t.Context(), rig.Program(r.t), "produce", "orders", "--property", "env="+environment)
@@ -135,17 +136,17 @@ func (r *canaryRelease) awaitMasters() {
 	})
 }
 
-// awaitHandled waits until each service has handled all messages. It fails at once if the wrong side has handled one.
+// awaitHandled waits until each service has handled all messages. It fails at once if the wrong group has handled one.
 func (r *canaryRelease) awaitHandled() {
 	r.t.Helper()
 	for service, process := range r.services {
-		missing := maps.Clone(r.sides)
+		missing := maps.Clone(r.suffixes)
 		describe := func() string { return fmt.Sprint(service, " handles ", slices.Sorted(maps.Keys(missing))) }
 		eventually(r.t, 2*time.Minute, describe, func() bool {
 			fmt.Fprintln(process.in, "report")
 			for _, entry := range strings.Fields(process.expect(r.t, "handled"))[1:] {
 				group, body, _ := strings.Cut(entry, "=")
-				if want := service + r.sides[body]; group != want {
+				if want := service + r.suffixes[body]; group != want {
 					r.t.Fatalf("group %s has handled %s, which belongs to %s", group, body, want)
 				}
 				delete(missing, body)

@@ -67,23 +67,23 @@ func noteFamily(ctx context.Context, a *admin.Conn, queues []queueState, group s
 	return append(others, f.former...)
 }
 
-// lowerToFamily lowers the offsets in the queues of a clone's source to those of the slowest side of its family. A
-// target outside the family takes the place of all sides, and would otherwise miss their unread messages.
+// lowerToFamily lowers the offsets in the queues of a clone's source to those of the slowest group of its family. A
+// target outside the family takes the place of all its groups, and would otherwise miss their unread messages.
 func lowerToFamily(ctx context.Context, a *admin.Conn, queues []queueState, source, target, topic string) error {
 	f, err := familyAt(ctx, a, queues, source)
 	if err == nil && f.base != "" && f.base != source {
 		f, err = familyAt(ctx, a, queues, f.base)
 	}
-	sides := append(f.lanes, f.base)
-	if err != nil || f.base == "" || slices.Contains(sides, target) {
+	groups := append(f.lanes, f.base)
+	if err != nil || f.base == "" || slices.Contains(groups, target) {
 		return err
 	}
-	for _, side := range sides {
+	for _, groupName := range groups {
 		var progress *protocol.ConsumeStats
 		for i := range queues {
 			q := &queues[i]
 			if i == 0 || q.broker != queues[i-1].broker {
-				if progress, err = ProgressAt(ctx, a, q.broker, side, ""); err != nil {
+				if progress, err = ProgressAt(ctx, a, q.broker, groupName, ""); err != nil {
 					return err
 				}
 			}

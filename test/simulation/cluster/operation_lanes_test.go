@@ -24,7 +24,7 @@ import (
 )
 
 // The operator creates, changes and deletes consumer lanes, and stops their members. Rules: each message is handled, and
-// by one side only. An orderly family handles the messages of a key in order.
+// by one group only. An orderly family handles the messages of a key in order.
 var _ = register(feature{name: "lanes", share: 0.2, anywhere: true, start: startLanes, operation: changeLanes})
 
 var ruleLaneRepeat = newRule("not acknowledged by its side",
@@ -32,7 +32,7 @@ var ruleLaneRepeat = newRule("not acknowledged by its side",
 
 const laneFallback = 5 * time.Second
 
-// laneFamily is a consumer group with one lane. For the model, both sides together are the group.
+// laneFamily is a consumer group with one lane. For the model, the base and the lane together are the group.
 type laneFamily struct {
 	*group
 	lane   string
@@ -42,11 +42,11 @@ type laneFamily struct {
 	wanted  atomic.Bool // the member of the lane shall run
 	running atomic.Bool // the member of the lane has not stopped yet
 
-	handledAt map[*message][]sideHandling // guarded by the lock of the model
+	handledAt map[*message][]laneHandling // guarded by the lock of the model
 }
 
-// sideHandling is one success of a handler.
-type sideHandling struct {
+// laneHandling is one success of a handler.
+type laneHandling struct {
 	byLane bool
 	at     time.Time
 	acked  bool // a consumer that pops has got the response to its ack
@@ -75,18 +75,18 @@ func startLanes(w *world, _ *rand.Rand) {
 		})
 		g := w.createGroup("base-"+name, t, func(c *protocol.SubscriptionGroupConfig) { c.ConsumeMessageOrderly = ordered })
 		g.pulls = !strings.HasSuffix(name, "popped")
-		f := &laneFamily{group: g, lane: "lane-" + name, handledAt: map[*message][]sideHandling{}}
+		f := &laneFamily{group: g, lane: "lane-" + name, handledAt: map[*message][]laneHandling{}}
 		f.reader = name == "read"
 		w.families = append(w.families, f)
 		if w.upgradedTo(dataformat.V6) && !ordered { // so that the first operation already meets lanes
 			w.defineLane(f, protocol.AttrLanePercent, "30")
 		}
-		w.client(func(ctx context.Context) { w.consumeSide(ctx, f, g.name, func() bool { return true }) })
+		w.client(func(ctx context.Context) { w.consumeAs(ctx, f, g.name, func() bool { return true }) })
 		w.client(func(ctx context.Context) {
 			w.followRollBack(ctx, f)
 			for sleep.For(ctx, pace) {
 				f.running.Store(true)
-				w.consumeSide(ctx, f, f.lane, f.wanted.Load)
+				w.consumeAs(ctx, f, f.lane, f.wanted.Load)
 				f.running.Store(false)
 			}
 		})
@@ -114,43 +114,43 @@ func (w *world) followRollBack(ctx context.Context, f *laneFamily) {
 	}
 }
 
-// consumeSide runs a member of one side while wanted reports true.
-func (w *world) consumeSide(ctx context.Context, f *laneFamily, side string, wanted func() bool) {
+// consumeAs runs a member of one group while wanted reports true.
+func (w *world) consumeAs(ctx context.Context, f *laneFamily, groupName string, wanted func() bool) {
 	for ctx.Err() == nil && wanted() {
 		switch {
-		case f.reader && side == f.name:
+		case f.reader && groupName == f.name:
 			w.readBase(ctx, f)
 		case f.pulls:
-			w.pullSide(ctx, f, side, wanted)
+			w.pullAs(ctx, f, groupName, wanted)
 		default:
-			w.popSide(ctx, f, side, wanted)
+			w.popAs(ctx, f, groupName, wanted)
 		}
 		sleep.For(ctx, pace)
 	}
 }
 
 // startOf returns where a member asks to start. A lane must get its messages although its member asks for the end.
-func (f *laneFamily) startOf(side string) client.Start {
-	if side == f.lane {
+func (f *laneFamily) startOf(groupName string) client.Start {
+	if groupName == f.lane {
 		return client.Latest()
 	}
 	return client.Beginning()
 }
 
-func (w *world) pullSide(ctx context.Context, f *laneFamily, side string, wanted func() bool) {
+func (w *world) pullAs(ctx context.Context, f *laneFamily, groupName string, wanted func() bool) {
 	handle := func(_ context.Context, r *client.Received) error {
-		if w.handleAtSide(f, side, r) == nil {
+		if w.handleAs(f, groupName, r) == nil {
 			return errors.New("the simulated handler has failed")
 		}
 		return nil
 	}
 	options := []client.ConsumerOption{
-		w.clientOptions(), client.StartAt(f.startOf(side)), client.Subscribe(f.topic.name, client.Tags("*"), handle),
+		w.clientOptions(), client.StartAt(f.startOf(groupName)), client.Subscribe(f.topic.name, client.Tags("*"), handle),
 	}
 	if f.ordered {
 		options = append(options, client.Orderly(0))
 	}
-	c, err := client.NewConsumer(side, options...)
+	c, err := client.NewConsumer(groupName, options...)
 	w.must(err)
 	defer func() { _ = c.Close() }()
 	if c.Start(ctx) != nil {
@@ -174,18 +174,18 @@ func (w *world) readBase(ctx context.Context, f *laneFamily) {
 			return
 		}
 		for _, received := range batch {
-			w.handleAtSide(f, f.name, received)
+			w.handleAs(f, f.name, received)
 		}
 		_ = r.Commit(ctx) // the next commit includes this one
 	}
 }
 
-func (w *world) popSide(ctx context.Context, f *laneFamily, side string, wanted func() bool) {
-	options := []client.SimpleConsumerOption{w.clientOptions(), client.StartAt(f.startOf(side))}
+func (w *world) popAs(ctx context.Context, f *laneFamily, groupName string, wanted func() bool) {
+	options := []client.SimpleConsumerOption{w.clientOptions(), client.StartAt(f.startOf(groupName))}
 	if f.ordered {
 		options = append(options, client.FIFO())
 	}
-	c, err := client.NewSimpleConsumer(side, f.topic.name, options...)
+	c, err := client.NewSimpleConsumer(groupName, f.topic.name, options...)
 	w.must(err)
 	defer func() { _ = c.Close() }()
 	for wanted() && sleep.For(ctx, pace/2) {
@@ -193,7 +193,7 @@ func (w *world) popSide(ctx context.Context, f *laneFamily, side string, wanted 
 		batch, _ := c.Receive(waiting, 32, invisibleTime)
 		cancel()
 		for _, r := range batch {
-			m := w.handleAtSide(f, side, r)
+			m := w.handleAs(f, groupName, r)
 			if m != nil && c.Ack(ctx, r) == nil {
 				w.model.locked(func() { f.handledAt[m][len(f.handledAt[m])-1].acked = true })
 			} else if f.ordered {
@@ -203,8 +203,8 @@ func (w *world) popSide(ctx context.Context, f *laneFamily, side string, wanted 
 	}
 }
 
-// handleAtSide passes a message to the model, and returns it unless the handler fails.
-func (w *world) handleAtSide(f *laneFamily, side string, r *client.Received) *message {
+// handleAs passes a message to the model, and returns it unless the handler fails.
+func (w *world) handleAs(f *laneFamily, groupName string, r *client.Received) *message {
 	o := w.model
 	if r.Properties()["RETURNED_BY_LANE"] != "" { // the copy belongs to the group, like a retry
 		o.locked(func() { f.receivedLocked(o.findLocked(r.Body)...) })
@@ -215,12 +215,12 @@ func (w *world) handleAtSide(f *laneFamily, side string, r *client.Received) *me
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	now := sideHandling{byLane: side == f.lane, at: time.Now()}
+	now := laneHandling{byLane: groupName == f.lane, at: time.Now()}
 	f.receivedLocked(m)
 	earlier := f.handledAt[m]
-	if len(earlier) > 0 && !o.allowsLocked(o.sideRepeatLocked(f, m, earlier, now), m) {
+	if len(earlier) > 0 && !o.allowsLocked(o.laneRepeatLocked(f, m, earlier, now), m) {
 		o.failf("group %s got %s again (attempt %d, from %s), and no rule allows that. It was handled: %+v",
-			side, m, r.Attempt, r.Queue, earlier)
+			groupName, m, r.Attempt, r.Queue, earlier)
 	}
 	// A small disk is cleaned by force, and retry topics are not tiered.
 	canRetry := (now.byLane || !f.reader) && !w.has("small-disk")
@@ -244,8 +244,8 @@ func (f *laneFamily) receivedLocked(messages ...*message) {
 	}
 }
 
-// sideRepeatLocked returns the rule by which a side may get a message that was handled before, or nil.
-func (o *model) sideRepeatLocked(f *laneFamily, m *message, earlier []sideHandling, now sideHandling) *rule {
+// laneRepeatLocked returns the rule by which a group may get a message that was handled before, or nil.
+func (o *model) laneRepeatLocked(f *laneFamily, m *message, earlier []laneHandling, now laneHandling) *rule {
 	copies, why := o.copiesLocked(m)
 	if len(earlier) < copies {
 		return why
