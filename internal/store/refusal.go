@@ -6,6 +6,7 @@ package store
 import (
 	"sync/atomic"
 
+	"github.com/goddard-mq/goddard/internal/store/retention"
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
@@ -13,9 +14,11 @@ import (
 type refusal struct {
 	current atomic.Pointer[error] // the reason to return to senders; nil: messages are accepted
 	copies  atomic.Bool           // see AcceptCopies
+	reserve atomic.Uint32         // the retention.Reserve that is exempt from the current reason
 
 	mu            vsync.Mutex
 	diskFull      error
+	diskReserve   retention.Reserve
 	unsavedQueues error // consume queues cannot be saved, and take too much memory
 }
 
@@ -38,12 +41,27 @@ func (a *appender) AcceptCopies() (end func()) {
 }
 
 // exempts reports whether a message is accepted in spite of a refusal.
-func (r *refusal) exempts(m *Message) bool { return m.Copy && r.copies.Load() }
+func (r *refusal) exempts(m *Message) bool {
+	if m.Copy && r.copies.Load() {
+		return true
+	}
+	return (m.Copy || m.Retry) && r.hasReserve(retention.ReserveForRetries)
+}
 
-func (r *refusal) setDiskFull(err error) {
+// exemptsState reports whether all state records are accepted in spite of a refusal.
+func (r *refusal) exemptsState() bool {
+	return r.copies.Load() || r.hasReserve(retention.ReserveForState)
+}
+
+func (r *refusal) hasReserve(least retention.Reserve) bool {
+	return retention.Reserve(r.reserve.Load()) >= least
+}
+
+func (r *refusal) setDiskFull(err error, reserve retention.Reserve) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.diskFull = err
+	r.diskReserve = reserve
 	r.updateLocked()
 }
 
@@ -55,6 +73,11 @@ func (r *refusal) setUnsavedQueues(err error) {
 }
 
 func (r *refusal) updateLocked() {
+	reserve := r.diskReserve
+	if r.unsavedQueues != nil {
+		reserve = retention.NoReserve
+	}
+	r.reserve.Store(uint32(reserve))
 	reason := r.diskFull
 	if reason == nil {
 		reason = r.unsavedQueues

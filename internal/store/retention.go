@@ -24,7 +24,7 @@ func (s *Store) newCleaner() *retention.Cleaner {
 		Logger: s.deps.Logger, FS: s.deps.FS, Clock: s.deps.Clock,
 		Root:    s.config().Root,
 		LogDirs: func() []string { return s.config().logDirs() }, StatePath: s.config().retentionPath(),
-		Refuse: s.refusal.setDiskFull, Tier: s.deps.Tier,
+		Refuse: s.refusal.setDiskFull, Tier: s.deps.Tier, Hold: s.deps.Hold,
 		TopicRetention: s.deps.Topics.TopicRetention, Undelivered: s.deps.State.Needs, MayRemoveEarly: s.deps.Group.MayRemoveEarly,
 		Free: s.deps.State.Free, Removed: s.deps.State.Expired, Cleaned: s.deps.State.Cleaned,
 	}, retentionLog{s.log, s.deps.Logger, s.checkpoints}, s.derived)

@@ -32,7 +32,7 @@ func (a *appender) AppendState(content []byte, host netip.AddrPort, w Waiter) {
 }
 
 func (a *appender) appendState(content []byte, host netip.AddrPort, w Waiter) (Status, error) {
-	if reason := a.refusal.current.Load(); reason != nil && !a.refusal.copies.Load() && !a.state.FreesSpace(content) {
+	if reason := a.refusal.current.Load(); reason != nil && !a.refusal.exemptsState() && !a.state.FreesSpace(content) {
 		return ServiceNotAvailable, *reason
 	}
 	if len(content) > maxState {

@@ -52,6 +52,8 @@ type Deps struct {
 	// Tier holds messages that are no longer in the log, and takes part in the decision when log files are removed. It
 	// may be nil.
 	Tier Tier
+	// Hold keeps the log files that consumers still need. It may be nil.
+	Hold retention.Hold
 	// FS is the file system. The default is the file system of the operating system.
 	FS vfs.FS
 	// Clock determines the store times and the ages of messages. The default is the machine's clock.
@@ -137,6 +139,8 @@ type Message struct {
 	// Copy is true for a copy of a message that is already in the log. maxMessageSize does not apply to a copy, because
 	// that limit may have changed since the original was stored.
 	Copy bool
+	// Retry is true for a message that a client has sent to a retry topic. A full disk treats it like a copy.
+	Retry bool
 	// NoWait is true if the sender does not wait for the disk or for followers (property WAIT=false).
 	NoWait bool
 

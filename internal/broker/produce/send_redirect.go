@@ -52,6 +52,7 @@ func (h *Sender) redirect(s *sending, t *topic.Config) error {
 	//  2. The consumer receives the retry, and fails again.
 	//  3. This time it uses an ordinary send to the retry topic, and copies all properties, including WAIT=false.
 	s.message.NoWait = p.noWait && !s.topic.IsRetry()
+	s.message.Retry = s.topic.IsRetry()
 	s.half = p.transaction && !(s.req.ReconsumeTimes > 0 && level > 0)
 	if s.half {
 		if s.cfg.RejectTransactions {

@@ -47,8 +47,8 @@ type Options struct {
 	StatePath string          // is the path of retention.json
 
 	// Refuse tells the store whether to refuse new messages. It is called after each measurement of the disks. Its
-	// argument is the reason for refusing while a disk is full, and nil otherwise.
-	Refuse func(error)
+	// first argument is the reason for refusing while a disk is full, and nil otherwise.
+	Refuse func(error, Reserve)
 	// TopicRetention returns the retention time of each topic that has its own. TopicRetention may be nil.
 	TopicRetention func() map[string]time.Duration
 	// Undelivered returns the physical offset of the first message that the broker itself still has to deliver, such as
@@ -74,6 +74,7 @@ type Options struct {
 	// The callback may block. If it is nil, there is no limit.
 	MayRemoveEarly func(diskFull bool) int64
 	Tier           Tier // is nil if the store has no tiered storage
+	Hold           Hold // is nil if the store has no consumers
 	// Removed is called after each removal of messages, for example after each log file. One round of cleaning can call
 	// it many times. It may be nil.
 	Removed func(r []Removal, why Cause)
@@ -319,7 +320,7 @@ var errUndelivered = errors.New("the first file has delayed, timed or transactio
 func (r *round) cause(fileEnd int64, mayExpire bool) Cause {
 	var why Cause
 	switch {
-	case mayExpire && r.expired(fileEnd) && !r.needed(fileEnd):
+	case mayExpire && r.expired(fileEnd) && !r.needed(fileEnd) && !r.keptAfterExpiry(fileEnd):
 		why = CauseAge
 	case r.released(fileEnd):
 		why = CauseTier
@@ -342,8 +343,7 @@ func (r *round) cause(fileEnd int64, mayExpire bool) Cause {
 // lackOfSpace decides whether the oldest log file, which ends at the physical offset fileEnd, must be removed to gain
 // space. It returns CauseSize if the store is too large, CauseDisk if the disk is too full, and "" if the file stays.
 //
-// It ignores the age of the file, and whether the file has messages that the broker still has to deliver, such as
-// delayed ones.
+// It ignores whether the file has messages that the broker still has to deliver, such as delayed ones.
 func (r *round) lackOfSpace(fileEnd int64) Cause {
 	c := r.c
 	_, clean, _ := r.cfg.DiskLevels()
@@ -352,7 +352,11 @@ func (r *round) lackOfSpace(fileEnd int64) Cause {
 		return r.checkEarlyRemoval(fileEnd, CauseSize)
 	case r.cfg.CleanForcibly && c.usedPercent() > clean && c.stillAbove(clean):
 		if c.cleaningHelps(clean) {
-			return r.checkEarlyRemoval(fileEnd, CauseDisk)
+			// The hold comes last, so that it also applies at a replica that has become the master in between.
+			if r.checkEarlyRemoval(fileEnd, CauseDisk) == "" || r.keptOnFullDisk(fileEnd) {
+				return ""
+			}
+			return CauseDisk
 		}
 		if c.mayLog("other data") {
 			c.o.Logger.Warn("disk is full of other data; no messages are removed, as that would not free enough space",

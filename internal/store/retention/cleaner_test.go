@@ -87,7 +87,7 @@ func newFakeStore(t *testing.T) *fakeStore {
 		Root:      "/data",
 		LogDirs:   func() []string { return []string{"/data/log"} },
 		StatePath: "/data/retention.json",
-		Refuse:    func(err error) { s.refusal = err },
+		Refuse:    func(err error, _ Reserve) { s.refusal = err },
 		Removed: func(removals []Removal, why Cause) {
 			s.reported = append(s.reported, fmt.Sprintf("%d-%d %s", removals[0].From, removals[0].To, why))
 		},

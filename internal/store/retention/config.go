@@ -25,6 +25,12 @@ type Config struct {
 	CleanPercent   int32         `rmq:"diskSpaceCleanForciblyRatio"`      // above it files are removed even if not expired; limited to 30..85
 	WarningPercent int32         `rmq:"diskSpaceWarningLevelRatio"`       // above it messages are refused; limited to 35..90
 	CleanForcibly  bool          `rmq:"cleanFileForciblyEnable"`
+
+	// HoldUnread makes a full disk refuse messages rather than remove unexpired messages that a group still needs.
+	HoldUnread bool `rmq:"holdUnreadMessages"`
+	// UnreadReserved is the age up to which expired log files stay for unread messages and dead letters, while the disk
+	// has space. A time that is not longer than Reserved has no effect.
+	UnreadReserved time.Duration `rmq:"unreadReservedTime,h,min=0"`
 }
 
 // Validate reports settings that cannot be used.

@@ -64,7 +64,8 @@ func (c *Cleaner) MeasureDisks() {
 	if u, err := c.o.FS.Usage(c.o.Root); err == nil {
 		d.queues.Store(&u)
 	}
-	_, clean, refuse := c.o.Config().DiskLevels()
+	cfg := c.o.Config()
+	_, clean, refuse := cfg.DiskLevels()
 	used := c.usedPercent()
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -75,13 +76,13 @@ func (c *Cleaner) MeasureDisks() {
 	case used > refuse && d.full == nil:
 		d.full = fmt.Errorf("disk is %d %% full; messages are refused above %d %% (diskSpaceWarningLevelRatio)", used,
 			refuse)
-		c.o.Logger.Error("messages are refused: free disk space, or reduce fileReservedTime", "err", d.full,
+		c.o.Logger.Error("messages are refused: free disk space, or reduce fileReservedTime", "err", c.withKept(d.full),
 			events.Health.Attr())
 	case used <= clean && d.full != nil:
 		d.full = nil
 		c.o.Logger.Info("disk has space again, messages are accepted", "used_percent", used, events.Health.Attr())
 	}
-	c.o.Refuse(c.withKept(d.full))
+	c.o.Refuse(c.withKept(d.full), cfg.reserveAt(used))
 }
 
 // roomMargin is the safety margin of Cleaner.RoomFor, in percent of the disk. Suppose that the store removes unexpired

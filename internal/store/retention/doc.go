@@ -15,8 +15,8 @@
 // A system time that is wrongly set far ahead could make all messages expire at once. So messages age by a special
 // clock, the type ageClock, which ignores a sudden forward jump for some time.
 //
-// Start reading at Cleaner.Clean. The file topics.go hides expired messages, log_times.go finds the age of a log file,
-// and disk.go measures the disks.
+// Start reading at Cleaner.Clean. The file topics.go hides expired messages, hold.go keeps unread messages, log_times.go
+// finds the age of a log file, and disk.go measures the disks.
 //
 // The corresponding classes of RocketMQ are DefaultMessageStore.CleanCommitLogService and CleanConsumeQueueService.
 package retention

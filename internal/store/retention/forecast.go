@@ -71,6 +71,9 @@ func (c *Cleaner) warnLocked(now time.Duration, used int) {
 	expired, clean, refuse := c.o.Config().DiskLevels()
 	level, text := 0, ""
 	switch {
+	case used > clean && c.o.Config().HoldUnread:
+		level = 2
+		text = "disk is nearly full: consumed messages are removed although they are not expired; free disk space"
 	case used > clean:
 		level, text = 2, "disk is nearly full: old messages are removed although they are not expired; free disk space, or reduce fileReservedTime"
 	case used > expired:

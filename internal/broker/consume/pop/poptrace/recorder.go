@@ -128,6 +128,9 @@ func (r *Recorder) record(ctx context.Context, events []pop.Event) (err error) {
 // recordIn stores events in settings.Topic, and waits for the outcome. Tools take the born host of a trace message for
 // the client, so each has one client.
 func (r *Recorder) recordIn(ctx context.Context, settings Settings, events []pop.Event) (err error) {
+	if err := r.d.Store.Writable(); err != nil { // Traces must not use up the space that a full disk keeps for retries.
+		return err
+	}
 	config := protocol.NewTopicConfig(settings.Topic)
 	config.ReadQueueNums, config.WriteQueueNums = 1, 1
 	if _, err := r.d.Topics.Ensure(config); err != nil {
