@@ -124,7 +124,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The disk of broker {{ $labels.node_id }} is {{ $value | humanizePercentage }} full"
-          description: "Old messages are removed early. Above 90 % new messages are refused. Free space, or reduce fileReservedTime."
+          description: "Old messages are removed early, unless a group holds them. Above 90 % new messages are refused. Free space, or run goddard group check."
           runbook_url: https://github.com/goddard-mq/goddard/blob/main/docs/operate/alerts.md#storage
 
       - alert: GoddardDiskFillsUp
@@ -135,6 +135,16 @@ groups:
         annotations:
           summary: "The disk of broker {{ $labels.node_id }} fills up"
           description: "See goddard_store_disk_used_ratio and goddard_store_disk_full_seconds."
+          runbook_url: https://github.com/goddard-mq/goddard/blob/main/docs/operate/alerts.md#storage
+
+      - alert: GoddardGroupHoldsLog
+        expr: max by (job, namespace, cluster, node_id, consumer_group, topic) (goddard_broker_log_hold_ratio) >= 0.5
+        for: 2m
+        keep_firing_for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.consumer_group }} holds {{ $value | humanizePercentage }} of the space for the log of {{ $labels.node_id }}"
+          description: "Sends are refused at 100 %. Let the group consume topic {{ $labels.topic }}, or see goddard group check {{ $labels.consumer_group }}."
           runbook_url: https://github.com/goddard-mq/goddard/blob/main/docs/operate/alerts.md#storage
 
       - alert: GoddardTierUploadLate

@@ -320,6 +320,22 @@ tests:
           - {labels: 'ALERTS{alertname="GoddardMemoryShort", alertstate="firing", severity="warning", instance="overloaded"}', value: 1}
           - {labels: 'ALERTS{alertname="GoddardMemoryShort", alertstate="firing", severity="warning", instance="stalled"}', value: 1}
 
+  - name: a stopped group holds more and more of the log
+    interval: 1m
+    input_series:
+      - series: goddard_broker_log_hold_ratio{cluster="c", node_id="a", consumer_group="billing", topic="orders"}
+        values: 0.25x5 0.5x10
+    alert_rule_test:
+      - {eval_time: 5m, alertname: GoddardGroupHoldsLog, exp_alerts: []}
+      - eval_time: 10m
+        alertname: GoddardGroupHoldsLog
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, node_id: a, consumer_group: billing, topic: orders}
+            exp_annotations:
+              summary: "Group billing holds 50% of the space for the log of a"
+              description: "Sends are refused at 100 %. Let the group consume topic orders, or see goddard group check billing."
+              runbook_url: https://github.com/goddard-mq/goddard/blob/main/docs/operate/alerts.md#storage
+
   - name: a lane that keeps messages
     interval: 1m
     input_series:

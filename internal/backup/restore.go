@@ -128,6 +128,9 @@ func (o *RestoreOptions) groups() ([]Group, error) {
 	return nil, fmt.Errorf("one server cannot run broker groups with the names %s: restore each to a directory of its own with --broker", strings.Join(names, ", "))
 }
 
+// defaultRetention is the default of fileReservedTime.
+const defaultRetention = "72"
+
 // settings returns the settings of a server with some groups.
 func (o *RestoreOptions) settings(groups []Group) ([]config.KV, error) {
 	first := groups[0]
@@ -142,7 +145,9 @@ func (o *RestoreOptions) settings(groups []Group) ([]config.KV, error) {
 				value = other
 			}
 		}
-		if known {
+		// A retention time in the settings is a promise to delete, which the default is not.
+		isDefault := key == "fileReservedTime" && value == defaultRetention
+		if known && !isDefault {
 			settings = append(settings, config.KV{Key: key, Value: value})
 		}
 	}

@@ -55,6 +55,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/table/stats"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/compact"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/hold"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/scrub"
 	"github.com/goddard-mq/goddard/internal/broker/view/brokermetrics"
 	"github.com/goddard-mq/goddard/internal/broker/view/groupcheck"
@@ -111,6 +112,7 @@ type Broker struct {
 	cutover  *cutover.Table
 	upgrade  *upgrade.Upgrade
 	scrubber *scrub.Scrubber
+	holds    *hold.Service
 	gate     router.Gate
 
 	// The following parts hold the state of connected clients.
@@ -213,6 +215,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.openProvenance,
 		b.openTier,
 		b.createCompactor,
+		b.createHolds,
 		b.createMirror,
 		b.openStore,
 		b.resizeStore,
@@ -236,6 +239,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.startRole,
 		b.openScrubber,
 		b.createParts,
+		b.connectHolds,
 		b.createServers,
 	} {
 		// If ctx is canceled before the store is open, skip the remaining steps, each of which may wait for a slow
@@ -315,6 +319,7 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 		Totals:   b.view.Totals,
 		Lanes:    b.canary.Faults,
 		Hidden:   hidden.Faults,
+		Holds:    b.holds.Faults,
 	})
 	b.windows = b.newWindows(d.Clock)
 	b.sender = b.newSender()

@@ -19,7 +19,7 @@
 //	  |
 //	replica       role, replication, mirror, cutover, takeover, datasettings,
 //	  |           metasync, registration, upgrade, backupsource, isolation
-//	upkeep        tier, compact, purge, scrub
+//	upkeep        tier, compact, purge, scrub, hold
 //	  |
 //	produce       sends; dedup
 //	  |

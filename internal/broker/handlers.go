@@ -119,6 +119,7 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 			Members:    b.members,
 			Offsets:    b.offsets,
 			Store:      b.store,
+			Retries:    b.retries,
 			Broadcasts: b.broadcasts,
 			Canary:     b.canary,
 			Wake:       b.wakeConsumers,
@@ -134,7 +135,7 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 			Topics:   b.newTopicHandler(),
 			Settings: b.settings,
 		},
-		check: &admin.GroupCheckHandler{Checker: b.checker, Groups: b.groups, Rates: b.rates, Pop: b.pop, Canary: b.canary},
+		check: &admin.GroupCheckHandler{Checker: b.checker, Groups: b.groups, Rates: b.rates, Pop: b.pop, Canary: b.canary, View: b.view},
 		calls: &admin.ClientCallHandler{
 			Config:  b.cfg,
 			Members: b.members,

@@ -277,10 +277,13 @@ func checkAttributeFormats(format *dataformat.Gate, c *group.Config) error {
 // connectReaders completes the list of readers.
 func (b *Broker) connectReaders(context.Context, *Deps) error {
 	b.readers.Connect(readers.Parts{
-		Subgroups:  b.subgroups,
-		Divider:    b.canary.Divider(),
-		Broadcasts: b.broadcasts,
-		LiteGroups: b.lite.Groups,
+		Subgroups:   b.subgroups,
+		Divider:     b.canary.Divider(),
+		Broadcasts:  b.broadcasts,
+		LiteGroups:  b.lite.Groups,
+		LiteBehind:  b.lite.Behind,
+		RetryOwners: b.retries.Of,
+		Store:       b.store,
 	})
 	return nil
 }

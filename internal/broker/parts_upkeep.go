@@ -20,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/compact"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/hold"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/purge"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/scrub"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/tier"
@@ -88,6 +89,37 @@ func (b *Broker) raiseFormatForCompaction(ctx context.Context) error {
 		b.store.Commit()
 		<-ctx.Done()
 	}
+	return nil
+}
+
+// createHolds creates the part that keeps unread messages in the log. The store asks it as soon as it is open.
+func (b *Broker) createHolds(context.Context, *Deps) error {
+	b.holds = hold.New(hold.Deps{
+		Logger:          b.log,
+		Topics:          b.topics,
+		Groups:          b.groups,
+		Readers:         b.readers,
+		FileBytes:       b.cfg.Load().Store.LogFileBytes,
+		Config:          func() *store.RetentionConfig { return &b.cfg.Load().Store.Retention },
+		RetentionChosen: func() bool { return b.inherited.Chosen("fileReservedTime") },
+	})
+	b.state.Add(b.holds.Component())
+	return nil
+}
+
+// connectHolds completes b.holds, when the broker has its role and all parts that know the progress of groups.
+func (b *Broker) connectHolds(context.Context, *Deps) error {
+	b.holds.Connect(hold.Parts{
+		Store:    b.store,
+		IsMaster: func() bool { return b.role.IsMaster() || b.state.Leads() },
+		MasterBegin: func() int64 {
+			if b.mirrors() {
+				return b.mirror.SourceBegin()
+			}
+			return b.role.MasterBegin()
+		},
+		Resends: b.resendHandler().Of,
+	})
 	return nil
 }
 

@@ -39,6 +39,7 @@ func (b *Broker) metricSources() *brokermetrics.Sources {
 	return &brokermetrics.Sources{
 		MaxSeries:    func() int { return b.cfg.Load().Metrics.MaxSeries },
 		Permission:   func() int32 { return b.cfg.Load().Identity.Perm },
+		Holds:        b.holds.Surveyed,
 		Logger:       b.log,
 		Format:       b.format,
 		Store:        b.store,

@@ -231,6 +231,24 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 			Handle: h.reset.Clone,
 		},
 		{
+			Code:   protocol.DeleteOffsets,
+			Name:   "delete offsets",
+			Access: router.Update.On(router.Topic | router.Group).AtSettledMaster(),
+			Handle: h.reset.Delete,
+		},
+		{
+			Code:   protocol.PreviewDeleteOffsets,
+			Name:   "preview deletion of offsets",
+			Access: router.Get.On(router.Topic | router.Group).AtMaster(),
+			Handle: h.reset.Delete,
+		},
+		{
+			Code:   protocol.GetLogHolds,
+			Name:   "holds of the log",
+			Access: router.Get.On(router.Topic).AtMaster(),
+			Handle: admin.HoldHandler{Topics: b.topics, Holds: b.holds}.Serve,
+		},
+		{
 			Code:   protocol.QueryCorrectionOffset,
 			Name:   "correction offset",
 			Access: router.Get.On(router.Topic),

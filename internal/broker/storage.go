@@ -170,6 +170,7 @@ func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
 		Topics:     tables,
 		State:      tables,
 		Tier:       b.tier,
+		Hold:       b.holds,
 		DelayOf:    b.levels.DelayOf,
 		FilterBits: b.filterBits,
 	}

@@ -29,9 +29,8 @@ resources:
   requests: {cpu: 500m, memory: 1Gi}
   limits: {memory: 2Gi}
 
-# Settings, with the keys of docs/reference/configuration.md.
-config:
-  fileReservedTime: "72"
+# Settings, with the keys of docs/reference/configuration.md, such as fileReservedTime: "168".
+config: {}
 
 # One address for all clients: the Service RELEASE-clients, before the pods that are ready. See docs/operate/listeners.md.
 listener:

@@ -43,9 +43,12 @@ broker found:
                          a client has created the topic again with fewer queues; also for groups without members
   not_orderly            POP or gRPC consumers receive the messages of a FIFO topic out of order
   blocked_lane           a consumer lane keeps messages that its base cannot take, or cannot take a change
+  holds_log              unread messages hold half of the space for the log, so sends may soon be refused; also for
+                         groups without members
 
 Causes are listed before their symptoms. Groups that are throttled by their quota, have paused
-members, or have unread messages and consume nothing are listed too, but that is not a fault.
+members, have unread messages and consume nothing, or have offsets in a topic that they no longer
+subscribe to are listed too, but that is not a fault.
 
 Brokers check every 10 seconds (consumerGroupCheckInterval). In broadcasting mode, clients store the
 offsets, and only the first four faults are detected. The exit code is 1 if there are faults.`,
@@ -70,6 +73,7 @@ offsets, and only the first four faults are detected. The exit code is 1 if ther
 			}
 			if f.Output.Value != "json" && err == nil {
 				noteIdle(cmd, a, f.Target, group, checks)
+				noteDropped(a, checks)
 			}
 			all := checks
 			if group != "" && f.Output.Value == "json" && err == nil { // the result for one group does not list the others
@@ -112,6 +116,25 @@ func noteIdle(cmd *cobra.Command, a *admin.Conn, t admin.Target, only string, ch
 	}
 	if len(idle) > maxIdleNoted {
 		a.Notice("further groups that consume nothing: %d, see 'goddard group list --long'", len(idle)-maxIdleNoted)
+	}
+}
+
+// noteDropped suggests deleting the offsets in topics that groups no longer subscribe to.
+func noteDropped(a *admin.Conn, checks map[string]*protocol.GroupCheck) {
+	var list []protocol.DroppedTopic
+	for _, broker := range slices.Sorted(maps.Keys(checks)) {
+		for _, d := range checks[broker].Dropped {
+			i := slices.IndexFunc(list, func(o protocol.DroppedTopic) bool { return o.Group == d.Group && o.Topic == d.Topic })
+			if i < 0 {
+				list = append(list, d)
+			} else {
+				list[i].Unread += d.Unread
+			}
+		}
+	}
+	for _, d := range list {
+		a.Notice("group %s has %s in topic %s, to which no member subscribes; if it no longer needs the topic, run '%s'",
+			d.Group, render.Counted(d.Unread, "unread message"), d.Topic, d.Remedy())
 	}
 }
 
@@ -180,6 +203,7 @@ func keepNamespace(cmd *cobra.Command, c *protocol.GroupCheck) {
 	outside := func(group string) bool { return !command.InNamespace(cmd, group) }
 	c.Groups = slices.DeleteFunc(c.Groups, outside)
 	c.Faults = slices.DeleteFunc(c.Faults, func(f protocol.GroupFault) bool { return outside(f.Group) })
+	c.Dropped = slices.DeleteFunc(c.Dropped, func(d protocol.DroppedTopic) bool { return outside(d.Group) })
 	maps.DeleteFunc(c.Throttled, func(group string, _ int64) bool { return outside(group) })
 	maps.DeleteFunc(c.Paused, func(group string, _ []string) bool { return outside(group) })
 }

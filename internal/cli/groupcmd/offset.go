@@ -19,12 +19,12 @@ import (
 func NewOffset() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "offset",
-		Short: "Reset, skip and copy offsets of consumer groups",
+		Short: "Reset, skip, copy and delete offsets of consumer groups",
 		Long: "Change where a consumer group continues. Running members continue at the new offsets; there is no\n" +
 			"need to stop them. Each command first shows how many messages are consumed again or skipped, and on\n" +
 			"a terminal asks for confirmation. 'goddard group describe' shows the current offsets.",
 	}
-	cmd.AddCommand(newOffsetReset(), newOffsetSkip(), newOffsetClone())
+	cmd.AddCommand(newOffsetReset(), newOffsetSkip(), newOffsetClone(), newOffsetDelete())
 	return cmd
 }
 

@@ -74,6 +74,9 @@ type topicAtBroker struct {
 	Attributes  map[string]string `json:"attributes,omitempty"`
 
 	Retention topicadmin.Retention `json:"retention,omitzero"`
+	// UnreadHours and Holds are those of protocol.LogHolds.
+	UnreadHours int64              `json:"unreadHours,omitempty"`
+	Holds       []protocol.LogHold `json:"holds,omitempty"`
 }
 
 // queueLine is one queue with the offsets of its oldest message and of the next one.
@@ -123,6 +126,9 @@ func describeTopic(cmd *cobra.Command, a *admin.Conn, t admin.Target, topic stri
 	d.lacksQueues, d.lacksGroups = statsErr != nil, groupsErr != nil
 	if statsErr == nil {
 		d.addSize(topicadmin.Size(ctx, a, t, topic))
+	}
+	if statsErr == nil && groupsErr == nil {
+		d.addHolds(cmd, a, t)
 	}
 	var dedupErr error
 	if route.New(topic, data).Dedup && statsErr == nil {
@@ -203,6 +209,8 @@ func (d *topicDescription) print(cmd *cobra.Command) error {
 	} else if d.lacksGroups {
 		groups = "unknown"
 	}
-	_, err := fmt.Fprintf(out, "\nConsumer groups: %s\n", groups)
-	return err
+	if _, err := fmt.Fprintf(out, "\nConsumer groups: %s\n", groups); err != nil {
+		return err
+	}
+	return d.printHolds(out)
 }

@@ -89,6 +89,9 @@ func (b *topicAtBroker) retentionText() (text string) {
 	default:
 		text = "the broker's fileReservedTime, which could not be read (that needs Get on the cluster)"
 	}
+	if b.UnreadHours > 0 {
+		text += "; up to " + textvalue.FormatHours(b.UnreadHours) + " for unread messages"
+	}
 	if r.MaxBytes > 0 {
 		text += "; shorter if the broker stores more than " + textvalue.FormatBytes(r.MaxBytes)
 	}

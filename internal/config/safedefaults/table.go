@@ -21,6 +21,18 @@ var Table = []Entry{
 	// Sends and transactions.
 
 	// Retention.
+	{
+		Key:           "holdUnreadMessages",
+		Value:         "true",
+		Risk:          "A full disk removes messages that a consumer group has not read, and refuses no send before that.",
+		RiskInChinese: "磁盘写满时会删除消费组尚未消费的消息，且此前不会拒绝发送。",
+	},
+	{
+		Key:           "unreadReservedTime",
+		Value:         "336",
+		Risk:          "Unread messages and dead letters expire with the retention time, even if the disk is empty.",
+		RiskInChinese: "即使磁盘空闲，未消费的消息和死信也会在保留时间结束时过期。",
+	},
 
 	// Changes that would remove unread messages.
 

@@ -30,6 +30,9 @@ var Topic = Table{
 
 const liteParent = "lite.bind.topic"
 
+// holdFormat is dataformat.V8. Earlier releases refuse a group with protocol.AttrHoldLog.
+const holdFormat = 8
+
 // Group has the attributes of consumer groups.
 var Group = Table{
 	"priority.factor":                   {Check: number(0, 100)},
@@ -42,6 +45,7 @@ var Group = Table{
 	"lite.sub.reset.offset.unsubscribe": {Check: anyCase(boolean), understood: []string{"true", "false"}, needs: liteParent},
 
 	protocol.AttrOrderBy: {Own: true, Check: checkOrder, named: true},
+	protocol.AttrHoldLog: {Own: true, Format: holdFormat, Check: boolean},
 
 	protocol.AttrLaneOf:       {Own: true, Format: laneFormat, Check: protocol.CheckGroup},
 	protocol.AttrLaneFilter:   {Own: true, Format: laneFormat, Check: checkLaneFilter, named: true},

@@ -26,6 +26,8 @@ type GroupCheck struct {
 	FormerLanes []string `json:"formerLanes,omitempty"`
 	// Paused has the entries of AttrPausedMembers, by group. A pause is no fault while another member consumes.
 	Paused map[string][]string `json:"paused,omitempty"`
+	// Dropped has the topics with unread messages that groups no longer subscribe to. That is no fault.
+	Dropped []DroppedTopic `json:"droppedTopics,omitempty"`
 }
 
 // Values of GroupFault.Kind, which are also label values of the metric.
@@ -41,6 +43,7 @@ const (
 	FaultBlockingMessage      = "blocking_message"
 	FaultBlockedLane          = "blocked_lane"
 	FaultAllMembersPaused     = "all_members_paused"
+	FaultHoldsLog             = "holds_log"
 	FaultInvalidFilter        = "invalid_filter"
 )
 
@@ -49,7 +52,7 @@ var FaultKinds = [...]string{
 	FaultAllMembersPaused, FaultHiddenMessages, FaultInvalidFilter,
 	FaultUnequalSubscriptions, FaultSharedClientID, FaultBlockingMessage, FaultOffsetBeyondEnd, FaultNotOrderly,
 	FaultBlockedLane, FaultUnconsumedQueue, FaultStuckMember,
-	FaultFallingBehind,
+	FaultFallingBehind, FaultHoldsLog,
 }
 
 // Rank returns the position of the fault's kind in FaultKinds.

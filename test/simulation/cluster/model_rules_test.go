@@ -32,7 +32,7 @@ var (
 	ruleAge = newRule("age",
 		"A message expires before it is consumed.")
 	ruleFullDisk = newRule("forced cleaning",
-		"A full disk or a size limit removes unexpired messages.")
+		"So does a full disk, if no group holds them.")
 	ruleGivenUp = newRule("transaction given up",
 		"A transaction stays undecided for 15 checks or for `fileReservedTime`.")
 	ruleReplaced = newRule("compaction",

@@ -7,7 +7,7 @@
 // new lanes, and consumers that have not committed yet. New queues, the removal of queues, lag, drains, the group
 // check and retention all use this list, so that none of them overlooks a kind of reader.
 //
-// The package stores nothing, and does not read the disk.
+// The package stores nothing. Only List.Unread may read the disk.
 package readers
 
 import (
@@ -20,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
+	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -39,6 +40,10 @@ type Parts struct {
 	Divider    *split.Divider
 	Broadcasts *broadcast.Service
 	LiteGroups func(parent string) []string
+	// LiteBehind returns the queues of a parent topic in which a lite group has unfinished messages.
+	LiteBehind  func(group, parent string) []string
+	RetryOwners func(retryTopic string) []protocol.RetryOwner
+	Store       *store.Store
 }
 
 // Connect completes the list. Retention begins earlier, and may already call GroupsWithOffsets and Next.

@@ -10,6 +10,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/handler"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/view/groupcheck"
+	"github.com/goddard-mq/goddard/internal/broker/view/groupview"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -23,6 +24,7 @@ type GroupCheckHandler struct {
 	Rates   *grouprate.Limiter
 	Pop     *pop.Service
 	Canary  *canary.Service
+	View    *groupview.View
 }
 
 // Serve serves protocol.CheckConsumerGroups.
@@ -39,6 +41,7 @@ func (h *GroupCheckHandler) Serve(x *remoting.Exchange) (*remoting.Command, erro
 	result.Throttled = h.Rates.Throttled(req.Group)
 	result.Lanes = h.Canary.Status(req.Group)
 	result.FormerLanes = h.Canary.FormerLanes(req.Group)
+	result.Dropped = h.View.DroppedTopics(req.Group)
 	if paused := pausedMembers(h.Groups, req.Group); len(paused) > 0 {
 		result.Paused = paused
 	}

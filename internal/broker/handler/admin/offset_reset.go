@@ -22,6 +22,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
+	"github.com/goddard-mq/goddard/internal/broker/table/retry"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/compact"
 	"github.com/goddard-mq/goddard/internal/broker/view/groupview"
@@ -42,6 +43,7 @@ type ResetHandler struct {
 	Groups  *group.Table
 	Members *group.Members
 	Offsets *offset.Table
+	Retries *retry.Owners
 	Store   *store.Store
 	Tier    compact.Tiers
 	Wake    func(topic string) // resumes held pulls

@@ -104,6 +104,8 @@ func requestRights() map[int32]router.Rights {
 		protocol.TriggerLiteDispatch)
 	set(router.Rights{Group: group, Or: auth.Get, Note: "without a name, on all groups"}, protocol.CheckConsumerGroups)
 	set(router.Rights{Group: group}, protocol.PauseMember)
+	set(router.Rights{Topic: topic, Group: group}, protocol.DeleteOffsets, protocol.PreviewDeleteOffsets)
+	set(router.Rights{Topic: topic}, protocol.GetLogHolds)
 	set(router.Rights{Group: []string{"groupName"}, Note: consumerLaneNote}, protocol.DeleteSubscriptionGroup)
 	set(router.Rights{Find: inBody(needDeletedGroups), Note: consumerLaneNote}, protocol.DeleteSubscriptionGroupList)
 	set(router.Rights{Group: consumerGroup, Or: auth.Sub}, protocol.GetConsumerConnectionList)

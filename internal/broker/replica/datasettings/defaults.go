@@ -104,9 +104,10 @@ func (s *Settings[T]) adoptMarkerLocked(master map[string]string) map[string]str
 func (s *Settings[T]) FollowMarker() { s.update(func() {}) }
 
 // Claim is called when an operator gives a setting the value that it has already. If the setting has a safe default,
-// the value must outlast a change of the marker. Claim reports whether the setting has become an own one for that.
+// the value must outlast a change of the marker. And a retention time becomes a promise to delete (see Chosen). Claim
+// reports whether the setting has become an own one for these reasons.
 func (s *Settings[T]) Claim(key string) (claimed bool) {
-	if !safedefaults.Has(key) {
+	if !safedefaults.Has(key) && key != "fileReservedTime" {
 		return false
 	}
 	s.update(func() {

@@ -286,6 +286,15 @@ func (s *Settings[T]) Changed(keys []string) {
 	}
 }
 
+// Chosen reports whether an operator has set a setting: for this broker, or to another value than the default for a
+// master from which this broker has inherited it.
+func (s *Settings[T]) Chosen(key string) bool {
+	value, _ := config.Get(s.d.Config.Load(), key)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.own[key] || value != s.defaults[key]
+}
+
 // Disown is called after an operator has unset settings. Those that have their defaults now are inherited again,
 // unless the broker's flags or file choose the default.
 func (s *Settings[T]) Disown(keys, chosen []string) {

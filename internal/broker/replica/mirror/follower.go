@@ -68,6 +68,8 @@ type Follower struct {
 	retry chan struct{}
 	// last is the physical offset of the last record in the log, or -1. Only followLog uses it.
 	last int64
+	// sourceBegin is the result of SourceBegin.
+	sourceBegin atomic.Int64
 
 	// promoted caches that the group is promoted, so that requests no longer have to ask the controller.
 	promoted atomic.Bool
@@ -97,6 +99,9 @@ func New(d Deps) *Follower {
 	d.State.Add(f.table())
 	return f
 }
+
+// SourceBegin returns the physical offset at which the log of the source began at its last answer, or 0 before the first.
+func (f *Follower) SourceBegin() int64 { return f.sourceBegin.Load() }
 
 // Attach gives the Follower the store of its broker. It is called when the store is open.
 func (f *Follower) Attach(m Member) { f.m = m }

@@ -139,6 +139,7 @@ func (s *session) checkSettings() error {
 // accept notes the range of the source, and returns an error if the mirror cannot continue in it.
 func (s *session) accept(r Range) error {
 	s.f.locked(func() { s.f.progress.SourceEnd = r.Confirmed })
+	s.f.sourceBegin.Store(r.Begin)
 	if s.end < r.Begin {
 		return fmt.Errorf("%w: the mirror ends at offset %d, and the source begins at %d", ErrOvertaken, s.end, r.Begin)
 	}

@@ -21,13 +21,7 @@ func (f *failover) mayRemoveEarly(diskFull bool) int64 {
 		return math.MaxInt64
 	}
 	if !f.Leads() {
-		ctx, cancel := context.WithTimeout(context.Background(), controllerTimeout)
-		defer cancel()
-		info, err := f.slave.exchangeHA(ctx)
-		if err != nil {
-			return 0
-		}
-		return info.LogBegin
+		return f.MasterBegin()
 	}
 	advice, _ := f.vitals.currentAdvice()
 	if diskFull && advice.RoomElsewhere { // that broker becomes the master instead
@@ -50,4 +44,15 @@ func (f *failover) mayRemoveEarly(diskFull bool) int64 {
 		return 0
 	}
 	return math.MaxInt64
+}
+
+// MasterBegin asks the master for the physical offset at which its log begins. It returns 0 if there is no answer.
+func (m *member) MasterBegin() int64 {
+	ctx, cancel := context.WithTimeout(context.Background(), controllerTimeout)
+	defer cancel()
+	info, err := m.slave.exchangeHA(ctx)
+	if err != nil {
+		return 0
+	}
+	return info.LogBegin
 }

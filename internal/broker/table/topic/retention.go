@@ -29,6 +29,22 @@ func (t *Table) Reserved() map[string]time.Duration { return maps.Clone(t.retent
 // Tiered returns the tiered topics with their local retention time. That includes the deduplication window, which is read from the log.
 func (t *Table) Tiered() map[string]time.Duration { return maps.Clone(t.retentionTimes().tiered) }
 
+// IsTiered reports whether the messages of the topic are uploaded to the tiered store.
+func (c *Config) IsTiered() bool {
+	_, tiered := c.localHours()
+	return tiered
+}
+
+// localHours returns the local retention time of a tiered topic, or false for another topic.
+func (c *Config) localHours() (int64, bool) {
+	text, ok := c.Attributes[attrLocalTime]
+	if !ok || c.IsSystem() {
+		return 0, false
+	}
+	hours, err := strconv.ParseInt(text, 10, 64)
+	return hours, err == nil && hours >= 0
+}
+
 // hasOwnRetention reports whether retentionTimes may have to list a topic.
 func hasOwnRetention(c *Config) bool {
 	return c.CleanupPolicy == Compaction || c.Reserved > 0 || c.Attributes[attrLocalTime] != ""
@@ -48,10 +64,8 @@ func (t *Table) retentionTimes() *retentionTimes {
 		if c.Reserved > 0 {
 			r.reserved[name] = c.Reserved
 		}
-		if text, ok := c.Attributes[attrLocalTime]; ok && !c.IsSystem() {
-			if hours, err := strconv.ParseInt(text, 10, 64); err == nil && hours >= 0 {
-				r.tiered[name] = max(time.Duration(min(hours, mostHours))*time.Hour, c.Dedup.Window)
-			}
+		if hours, ok := c.localHours(); ok {
+			r.tiered[name] = max(time.Duration(min(hours, mostHours))*time.Hour, c.Dedup.Window)
 		}
 		return true
 	})

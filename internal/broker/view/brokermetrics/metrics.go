@@ -110,6 +110,7 @@ func (m *Metrics) RegisterGauges(src *Sources) error {
 		src.connectionMetrics(limit),
 		src.lagMetrics(limit),
 		src.stuckMetrics(),
+		src.holdMetrics(limit),
 		src.Tier.Tier, src.Tier.Compactor,
 		src.Scrubber,
 		src.deprecatedMetrics(m.Requests),
@@ -174,6 +175,8 @@ func (m *Metrics) TransactionEnded(d transaction.Decision) {
 type Sources struct {
 	MaxSeries  func() int   // returns the setting metricsOtelCardinalityLimit
 	Permission func() int32 // returns the setting brokerPermission
+	// Holds is hold.Service.Surveyed.
+	Holds func() []protocol.LogHold
 
 	Logger       *slog.Logger
 	Format       *dataformat.Gate

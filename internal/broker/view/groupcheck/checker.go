@@ -39,6 +39,8 @@ type Config struct {
 	Lanes func() []protocol.GroupFault
 	// Hidden, if set, is HiddenQueues.Faults.
 	Hidden func() []protocol.GroupFault
+	// Holds, if set, returns the faults of groups whose unread messages fill the disk.
+	Holds func() []protocol.GroupFault
 }
 
 // Limits are the check interval and the time after which a lack of progress is a fault.
@@ -130,8 +132,9 @@ func (c *Checker) Check(now time.Time) {
 	if limits.Every > 0 {
 		p.checkHeads()
 		c.cfg.Groups(p.checkGroup)
-		p.checkLanes()
-		p.checkHidden()
+		p.addFrom(c.cfg.Lanes)
+		p.addFrom(c.cfg.Hidden)
+		p.addFrom(c.cfg.Holds)
 	} else {
 		p.now, c.heads = time.Time{}, nil
 	}

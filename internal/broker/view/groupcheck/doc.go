@@ -12,6 +12,7 @@
 //   - Unread messages are in queues that the topic no longer offers for reading.
 //   - POP or gRPC consumers receive the messages of a FIFO topic out of order.
 //   - All members of a group are paused.
+//   - The unread messages of a group fill the disk (see package hold).
 //
 // A Checker periodically checks all consumer groups that have members. When it finds a fault, such as a stuck consumer,
 // it logs the fault once, and logs again when the fault is resolved. In between, the fault is counted in a metric and

@@ -154,12 +154,3 @@ func (h *HiddenQueues) waiting(group string, t *topic.Config, id int32) int64 {
 func (h *HiddenQueues) remedy(name string, queues int32) string {
 	return fmt.Sprintf("goddard topic update %s --read-queues %d --broker %s", name, queues, h.tables.Broker)
 }
-
-func (p *pass) checkHidden() {
-	if p.cfg.Hidden == nil {
-		return
-	}
-	for _, f := range p.cfg.Hidden() {
-		p.add(f, "")
-	}
-}

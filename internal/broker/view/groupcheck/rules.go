@@ -83,11 +83,12 @@ func (p *pass) checkGroup(g *Group) {
 	}
 }
 
-func (p *pass) checkLanes() {
-	if p.cfg.Lanes == nil {
+// addFrom records the faults that another part of the broker has found. faults may be nil.
+func (p *pass) addFrom(faults func() []protocol.GroupFault) {
+	if faults == nil {
 		return
 	}
-	for _, f := range p.cfg.Lanes() {
+	for _, f := range faults() {
 		p.add(f, "")
 	}
 }

@@ -5,9 +5,12 @@ package topicops
 
 import (
 	"slices"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/console/apierror"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // setRetention adds the parameter "retention" to the changes of a topic's attributes. old has the attributes before the
@@ -28,7 +31,8 @@ func setRetention(changes, old map[string]string, text string) (differs bool, er
 func (p *TopicPage) Retentions() []topicSettings {
 	differs := func(s topicSettings) bool {
 		r, first := s.Retention, p.Settings[0].Retention
-		return r.Source != first.Source || r.Time() != first.Time() || r.MaxBytes != first.MaxBytes
+		return r.Source != first.Source || r.Time() != first.Time() || r.MaxBytes != first.MaxBytes ||
+			s.UnreadHours != p.Settings[0].UnreadHours
 	}
 	if len(p.Settings) == 0 || slices.ContainsFunc(p.Settings, differs) {
 		return p.Settings
@@ -45,4 +49,21 @@ func (p *TopicPage) OwnRetention() string {
 		return all[0].Retention.Time()
 	}
 	return topicadmin.DefaultRetention
+}
+
+// UnreadTime returns UnreadHours with a unit, such as 14d.
+func (s topicSettings) UnreadTime() string { return textvalue.FormatHours(s.UnreadHours) }
+
+// holdRow is a hold of the log at one broker.
+type holdRow struct {
+	Broker string `json:"broker" doc:"name of the broker"`
+	protocol.LogHold
+}
+
+// Since returns the time at which the oldest held message was stored, or the zero time if that is not known.
+func (h holdRow) Since() time.Time {
+	if h.Oldest == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(h.Oldest)
 }

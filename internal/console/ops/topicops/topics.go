@@ -112,6 +112,7 @@ type TopicPage struct {
 	Day        int64             `json:"messagesIn24Hours" doc:"number of messages that arrived in the last 24 hours and are still stored"`
 	Attributes map[string]string `json:"attributes,omitempty" doc:"attributes of the topic, such as message.type, by name; absent if there are none"`
 	Dedup      []DedupRow        `json:"deduplication,omitempty" doc:"deduplication window at each broker; absent if the topic has no window"`
+	Holds      []holdRow         `json:"holds,omitempty" doc:"groups whose unread messages of the topic keep the log from being removed; absent if there are none"`
 }
 
 type queueRow struct {
@@ -137,7 +138,8 @@ type topicSettings struct {
 	Perm   int32  `json:"permission" doc:"access to the topic: 2 is write only, 4 is read only, and 6 is read and write"`
 	Order  bool   `json:"ordered" doc:"true if the topic is marked as ordered, as by goddard topic create --order"`
 
-	Retention topicadmin.Retention `json:"retention" doc:"how long this broker keeps the messages of the topic"`
+	Retention   topicadmin.Retention `json:"retention" doc:"how long this broker keeps the messages of the topic"`
+	UnreadHours int64                `json:"unreadHours,omitempty" doc:"age in hours up to which unread messages stay while the disk has space; absent if they expire like the others"`
 }
 
 // Access returns the access to the topic, "" if it differs between brokers.
@@ -216,9 +218,13 @@ func ShowTopic(ctx context.Context, c *api.Call, in *topicQuery) (*TopicPage, er
 		return nil, err
 	}
 	retentions := topicadmin.Retentions(ctx, c.Admin, c.Target, in.Topic, configs)
+	holds, _ := topicadmin.Holds(ctx, c.Admin, c.Target, in.Topic) // A broker that fails has its warning already.
 	for _, broker := range slices.Sorted(maps.Keys(configs)) {
 		t := configs[broker]
-		p.Settings = append(p.Settings, topicSettings{broker, t.ReadQueueNums, t.WriteQueueNums, t.Perm, t.Order, retentions[broker]})
+		p.Settings = append(p.Settings, topicSettings{broker, t.ReadQueueNums, t.WriteQueueNums, t.Perm, t.Order, retentions[broker], holds[broker].UnreadHours})
+		for _, h := range holds[broker].Holds {
+			p.Holds = append(p.Holds, holdRow{Broker: broker, LogHold: h})
+		}
 		p.Attributes = t.Attributes
 	}
 	if p.Dedup, err = dedupRows(ctx, c, in.Topic, configs); err != nil {

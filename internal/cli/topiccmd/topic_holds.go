@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package topiccmd
+
+import (
+	"fmt"
+	"io"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/cli/render"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
+)
+
+// addHolds adds the groups whose unread messages hold the log. The description is useful without them, so a failure
+// is only a notice.
+func (d *topicDescription) addHolds(cmd *cobra.Command, a *admin.Conn, t admin.Target) {
+	holds, err := topicadmin.Holds(cmd.Context(), a, t, d.Topic)
+	if err != nil {
+		a.Notice("the groups that hold the log are not known: %v", err)
+	}
+	for i := range d.Brokers {
+		b := &d.Brokers[i]
+		b.UnreadHours = holds[b.Broker].UnreadHours
+		b.Holds = holds[b.Broker].Holds
+	}
+}
+
+func (d *topicDescription) printHolds(out io.Writer) error {
+	table := render.Table{Head: []string{"BROKER", "GROUP", "UNREAD", "OLDEST", "LOG HELD", "OF ITS SPACE"}}
+	found := false
+	for _, b := range d.Brokers {
+		for _, h := range b.Holds {
+			found = true
+			table.Add(b.Broker, h.Group, strconv.FormatInt(h.Messages, 10), render.Moment(h.Oldest).String(),
+				textvalue.FormatBytes(h.LogBytes), strconv.Itoa(h.Percent)+" %")
+		}
+	}
+	if !found {
+		return nil
+	}
+	if _, err := fmt.Fprint(out, "\nUnread messages hold the log:\n"); err != nil {
+		return err
+	}
+	return table.Print(out)
+}
