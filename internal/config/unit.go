@@ -6,8 +6,13 @@ package config
 import (
 	_ "embed"
 	"fmt"
+	"regexp"
+	"strconv"
 	"strings"
 	"time"
+	"unicode"
+
+	"github.com/dustin/go-humanize"
 
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 )
@@ -25,18 +30,42 @@ func UnitOf(key string) time.Duration {
 	return 0
 }
 
-// WithoutUnit returns the value of a setting in the form that is stored and sent. A duration becomes the bare number
-// that RocketMQ and all releases read: for fileReservedTime, "7d" becomes "168". Other values are returned as they are,
-// including those that CheckUnit refuses.
+// isSize reports whether a setting is a number of bytes that may have a unit.
+func isSize(key string) bool { return strings.Contains(unitsText, "\n"+key+" B\n") }
+
+// sizePattern matches a size with a unit. A bare letter is no unit, because 4m means 4 MiB in Java's options, but 4 MB
+// elsewhere.
+var sizePattern = regexp.MustCompile(`^(?i)[0-9]+(\.[0-9]+)? ?([kmgtp]i?)?b$`)
+
+// bytesOf returns the number of bytes in a size with a unit, and whether the text is one.
+func bytesOf(text string) (string, bool) {
+	text = strings.TrimSpace(text)
+	if !sizePattern.MatchString(text) {
+		return "", false
+	}
+	n, err := humanize.ParseBytes(text)
+	return strconv.FormatUint(n, 10), err == nil
+}
+
+// WithoutUnit returns the value of a setting in the form that is stored and sent. A duration or size becomes the bare
+// number that RocketMQ and all releases read: for fileReservedTime, "7d" becomes "168". Other values are returned as they
+// are, including those that CheckUnit refuses.
 func WithoutUnit(key, value string) string {
+	if bytes, ok := bytesOf(value); ok && isSize(key) {
+		return bytes
+	}
 	if unit := UnitOf(key); unit != 0 {
 		value, _ = textvalue.WithoutUnit(value, unit)
 	}
 	return value
 }
 
-// CheckUnit returns an error if a value is a duration that the unit of its setting cannot hold.
+// CheckUnit returns an error if a value is a duration that the unit of its setting cannot hold, or a size with an
+// unknown unit.
 func CheckUnit(key, value string) error {
+	if isSize(key) && strings.ContainsFunc(WithoutUnit(key, value), unicode.IsLetter) {
+		return fmt.Errorf("%s=%s: want a whole number of bytes, or a size such as 500GB or 4MiB", key, Excerpt(value))
+	}
 	unit := UnitOf(key)
 	if unit == 0 {
 		return nil
