@@ -113,6 +113,7 @@ type Broker struct {
 	upgrade  *upgrade.Upgrade
 	scrubber *scrub.Scrubber
 	holds    *hold.Service
+	losses   losses
 	gate     router.Gate
 
 	// The following parts hold the state of connected clients.
@@ -207,6 +208,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.openFormat,
 		b.followSettings,
 		b.inheritSettings,
+		b.openLimitDelay,
 		b.createClientTables,
 		b.openTables, // must run before openStore, because log recovery needs to know which topics exist
 		b.createRegistrar,
@@ -234,12 +236,14 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.connectReaders,
 		b.addClientState,
 		b.openPurges,
+		b.createClosingQueues,
 		// startRole must come after all steps that add a table, such as the topics, to b.state. The log contains
 		// changes to these tables, and startRole applies those changes.
 		b.startRole,
 		b.openScrubber,
 		b.createParts,
 		b.connectHolds,
+		b.createLossGuard,
 		b.createServers,
 	} {
 		// If ctx is canceled before the store is open, skip the remaining steps, each of which may wait for a slow
@@ -362,6 +366,8 @@ func (b *Broker) createServers(_ context.Context, d *Deps) error {
 		Inventory:    b.inventory,
 		Sharing:      b.sharing,
 		Inherited:    b.inherited,
+		Guard:        b.losses.guard,
+		Delay:        b.losses.delay,
 		Config:       b.cfg,
 		Gate:         b.Gate(),
 		Logger:       b.log,

@@ -19,7 +19,7 @@
 //	  |
 //	replica       role, replication, mirror, cutover, takeover, datasettings,
 //	  |           metasync, registration, upgrade, backupsource, isolation
-//	upkeep        tier, compact, purge, scrub, hold
+//	upkeep        tier, compact, purge, scrub, hold, lossguard
 //	  |
 //	produce       sends; dedup
 //	  |

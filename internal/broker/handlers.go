@@ -199,6 +199,7 @@ func (b *Broker) applySettings(keys []string) error {
 	b.role.SettingsChanged()
 	b.upgrade.Wake()
 	b.inherited.Changed(keys)
+	b.losses.delay.Changed()
 	return b.shares.ConfigureStore()
 }
 
@@ -257,5 +258,7 @@ func (b *Broker) newTopicHandler() *admin.TopicHandler {
 	return &admin.TopicHandler{Config: b.cfg, Topics: b.topics, State: b.state, Role: b.role, Sharing: b.sharing, Registrar: b.registrar,
 		DeletesLater: func(topic string) bool { return b.canary.DeletesLater(topic) },
 		Limits:       b.limits,
+		Guard:        b.losses.guard,
+		Queues:       b.losses.queues,
 		Resends:      b.resendHandler()}
 }

@@ -290,14 +290,6 @@ func (b *Broker) connectReaders(context.Context, *Deps) error {
 
 // createStarter creates the part that gives consumer groups their offsets in new queues.
 func (b *Broker) createStarter(_ context.Context, d *Deps) error {
-	id := &b.cfg.Load().Identity
-	peers := newqueue.Peers{
-		Cluster:     id.Cluster,
-		Broker:      id.Name,
-		NameServers: b.nameServers,
-		Client:      b.client,
-		Metadata:    d.Metadata,
-	}
 	b.newQueues = newqueue.New(newqueue.Deps{
 		Logger:     b.log,
 		State:      b.state,
@@ -305,7 +297,7 @@ func (b *Broker) createStarter(_ context.Context, d *Deps) error {
 		Topics:     b.topics,
 		Offsets:    b.offsets,
 		Alone:      func() bool { return len(b.cfg.Load().Names.Addrs) == 0 },
-		Readers:    peers.Readers,
+		Readers:    b.peers(d).Readers,
 		Refusal:    b.refusal,
 		Groups:     b.groups,
 		Local:      b.readers,
@@ -322,4 +314,16 @@ func (b *Broker) createStarter(_ context.Context, d *Deps) error {
 		},
 	})
 	return nil
+}
+
+// peers returns the other broker groups of the cluster.
+func (b *Broker) peers(d *Deps) newqueue.Peers {
+	id := &b.cfg.Load().Identity
+	return newqueue.Peers{
+		Cluster:     id.Cluster,
+		Broker:      id.Name,
+		NameServers: b.nameServers,
+		Client:      b.client,
+		Metadata:    d.Metadata,
+	}
 }

@@ -76,7 +76,7 @@ func (b *Broker) reopenForSettings(ctx context.Context) error {
 // ChangeSettings changes settings of the running broker that its configuration file or environment changed. Those that are read at the
 // start take effect after a restart.
 func (b *Broker) ChangeSettings(changes []config.KV) error {
-	return b.settings.Change(changes, "local")
+	return b.settings.Reload(changes)
 }
 
 // followSettings applies the shared settings that have changed while the broker did not run, before anything uses them.

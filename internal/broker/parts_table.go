@@ -46,6 +46,7 @@ func (b *Broker) createClientTables(context.Context, *Deps) error {
 func (b *Broker) topicsChanged(names []string) {
 	b.registrar.TopicsChanged(names)
 	b.sharing.Changed(metadata.Topics, names...)
+	b.losses.queues.Changed(names...)
 	for _, name := range names {
 		b.windows.Changed(name)
 		if b.topics.Get(name) == nil {

@@ -369,6 +369,12 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 			Handle: h.config.Unset,
 		},
 		{
+			Code:   protocol.AssessChange,
+			Name:   "assess change",
+			Access: router.Get.On(router.Cluster),
+			Handle: admin.AssessChange(b.losses.guard),
+		},
+		{
 			Code:   protocol.GetSharedSettings,
 			Name:   "shared settings",
 			Access: router.Get.On(router.Cluster),

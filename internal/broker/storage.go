@@ -177,7 +177,7 @@ func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
 	if err := b.createRole(d, &deps); err != nil {
 		return err
 	}
-	if b.store, err = store.Open(ctx, b.shares.Load().Store, deps); err != nil {
+	if b.store, err = store.Open(ctx, b.shares.StoreConfig(), deps); err != nil {
 		return fmt.Errorf("open the store in %s: %w", cfg.Store.Root, err)
 	}
 	b.tier.SetStore(b.store)

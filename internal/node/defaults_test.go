@@ -37,6 +37,7 @@ var ownKeys = map[string]string{
 	"maxOpenFiles":                     "bound of open files",
 	"checkpointBytes":                  "log between two checkpoints",
 	"fileReservedBytes":                "bound of the store's size on disk",
+	"refuseLossyChanges":               "a typing error must not remove unread messages",
 	"moveReplicasWhenImpairedFor":      "moves away from slow servers",
 	"enableNamespaces":                 "namespaces",
 	"scrubInterval":                    "scrubbing",

@@ -37,6 +37,12 @@ func (s *Store) CleanLog() { s.cleaner.CleanSoon() }
 // Extent describes the beginning of the log. It does not block.
 func (s *Store) Extent() retention.Extent { return s.cleaner.Extent() }
 
+// BeyondSpace returns the physical offset below which the log exceeds a size in bytes, or a disk usage in percent.
+func (s *Store) BeyondSpace(bytes int64, level int) int64 { return s.cleaner.BeyondSpace(bytes, level) }
+
+// UsedPercent returns the disk usage that retention compares with its levels.
+func (s *Store) UsedPercent() int { return s.cleaner.UsedPercent() }
+
 // CleanExpired removes files of queues and index whose messages are no longer in the log.
 func (s *Store) CleanExpired() error { return s.derived.RemoveExpired(context.Background()) }
 

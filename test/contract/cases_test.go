@@ -241,6 +241,8 @@ var cases = []tableCase{{
 	kept:   shows("true", func(s *subject) string { return s.mentions("timerMaxDelaySec=900000", protocol.GetBrokerConfig, nil) }),
 	except: map[trait]string{deletes: "a setting belongs to no topic or group"},
 }, {
+	table: "closed queues", stateless: "they are an attribute of their topic",
+}, {
 	table: "offsets in new queues", stateless: "they are ordinary consumer offsets",
 }, {
 	table:  "marks of lost tails",

@@ -81,6 +81,7 @@ var undeclared = map[string]string{
 	"replica.json":      "it is the identity of one broker, and must not be copied",
 	"tieredStore.json":  "it repeats a setting of one broker, and each start writes it again",
 	"broker.properties": "it has the changed settings of one broker; others get them as settings of the data",
+	"limits.json":       "it has the limits of one broker's last run; without it, lower ones apply at once",
 	"timercheck":        "the timer index is derived from the log",
 	"timermetrics":      "the timer index is derived from the log",
 }

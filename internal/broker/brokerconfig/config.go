@@ -11,6 +11,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/replica/role"
 	"github.com/goddard-mq/goddard/internal/broker/replica/upgrade"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/compact"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/lossguard"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/scrub"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/tier"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -41,6 +42,7 @@ type Config struct {
 	Backup       BackupConfig
 	Upgrade      upgrade.Config
 	Scrub        scrub.Config
+	Loss         lossguard.Config
 
 	// Defaults selects the defaults of the settings that nobody has set, see package safedefaults. Goddard's own key.
 	Defaults string `rmq:"defaultSettings,oneof=rocketmq|safe"`

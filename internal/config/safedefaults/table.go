@@ -35,6 +35,12 @@ var Table = []Entry{
 	},
 
 	// Changes that would remove unread messages.
+	{
+		Key:           "refuseLossyChanges",
+		Value:         "true",
+		Risk:          "A mistyped limit removes unread messages, and a client that creates its topic with fewer queues hides some.",
+		RiskInChinese: "输错的限制会删除未读消息；客户端用更少的队列重新创建主题时，部分未读消息会被隐藏。",
+	},
 
 	// Consumers.
 

@@ -13,15 +13,20 @@ import (
 
 var boolean = oneOf("true", "false")
 
+// ReadQueuesTarget is the number of readable queues that a topic will have when the others are consumed. Brokers set and
+// remove this attribute themselves.
+const ReadQueuesTarget = "read.queues.target"
+
 // Topic has the attributes of topics.
 var Topic = Table{
 	"queue.type":     {Default: "SimpleCQ", Fixed: true, Check: oneOf("SimpleCQ", "BatchCQ")},
 	"cleanup.policy": {Default: "DELETE", Fixed: true, Check: oneOf("DELETE", "COMPACTION")},
 	"message.type":   {Default: "NORMAL", Check: oneOf("UNSPECIFIED", "MIXED", "TRANSACTION", "PRIORITY", "FIFO", "DELAY", "LITE", "NORMAL")},
 
-	ReserveTime:             {Default: "-1", Check: timeIn(time.Hour), unit: time.Hour},
-	"lite.topic.expiration": {Default: "-1", Check: timeIn(time.Minute), unit: time.Minute, needs: "message.type=LITE"},
+	ReserveTime:    {Default: "-1", Check: timeIn(time.Hour), unit: time.Hour},
+	LiteExpiration: {Default: "-1", Check: timeIn(time.Minute), unit: time.Minute, needs: "message.type=LITE"},
 
+	ReadQueuesTarget:         {Own: true, Check: number(0, protocol.MaxQueues)},
 	"trace":                  {Own: true, Default: "false", Check: boolean},
 	LocalTime:                {Own: true, Default: "-1", Check: checkLocalTime, named: true, unit: time.Hour},
 	protocol.AttrDedupWindow: {Own: true, Check: func(text string) error { _, err := protocol.ParseDedupWindow(text); return err }},

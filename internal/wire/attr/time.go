@@ -19,6 +19,9 @@ const (
 	LocalTime   = "tiered.local.time" // on the broker's disk; with -1, the topic is not tiered
 )
 
+// LiteExpiration is the number of minutes without a new message after which a lite topic is deleted.
+const LiteExpiration = "lite.topic.expiration"
+
 // WithoutUnit returns the value of a topic's attribute in the form that is stored and sent. A duration becomes the bare
 // number that RocketMQ and all releases read: for reserve.time, "7d" becomes "168". Other values are returned as they
 // are, including invalid ones. The key may begin with the + of a change.

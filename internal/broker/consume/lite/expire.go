@@ -13,9 +13,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 )
 
-// minExpiration is the shortest life of a lite topic without messages (RocketMQ: minLiteTTl). None is deleted for as long after a
+// MinExpiration is the shortest life of a lite topic without messages (RocketMQ: minLiteTTl). None is deleted for as long after a
 // start, so that clients can catch up.
-const minExpiration = 15 * time.Minute
+const MinExpiration = 15 * time.Minute
 
 // Run removes the clients that have stopped, and at a master the expired lite topics, until ctx ends.
 func (s *Service) Run(ctx context.Context) error {
@@ -25,7 +25,7 @@ func (s *Service) Run(ctx context.Context) error {
 		}
 		s.expireClients(time.Now())
 		s.recordChanges()
-		if time.Since(began) > minExpiration && s.d.Enabled && s.d.Leads() {
+		if time.Since(began) > MinExpiration && s.d.Enabled && s.d.Leads() {
 			s.ExpireTopics(ctx, s.d.Store.Now())
 		}
 	}
@@ -52,7 +52,7 @@ func (s *Service) ExpireTopics(ctx context.Context, now time.Time) {
 		if parent.MessageType != topic.Lite || expiration(parent) <= 0 {
 			continue
 		}
-		limit := now.UnixMilli() - max(int64(expiration(parent))*time.Minute.Milliseconds(), minExpiration.Milliseconds())
+		limit := now.UnixMilli() - max(int64(expiration(parent))*time.Minute.Milliseconds(), MinExpiration.Milliseconds())
 		if err := s.expire(ctx, parent.TopicName, limit); err != nil {
 			s.d.Logger.Warn("cannot delete expired lite topics, retrying", "topic", parent.TopicName, "err", err)
 			return

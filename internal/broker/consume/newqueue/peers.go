@@ -50,6 +50,7 @@ func (p Peers) Readers(ctx context.Context, topics []string) []Readers {
 	results := make([]Readers, len(topics))
 	sharing := p.Metadata.BrokerGroups()
 	masters, err := p.masters(ctx, sharing)
+	delete(masters, p.Broker)
 	for i := range results {
 		results[i].Err = err
 	}
@@ -78,7 +79,13 @@ func (p Peers) Readers(ctx context.Context, topics []string) []Readers {
 	return results
 }
 
-// masters returns the address of each peer's master, or "" if it has none. It includes the broker groups that are down.
+// Masters returns the address of each broker group's master, or "" if it has none. It includes this broker's group, and
+// those that are down.
+func (p Peers) Masters(ctx context.Context) (map[string]string, error) {
+	return p.masters(ctx, p.Metadata.BrokerGroups())
+}
+
+// masters is like Masters. sharing has the broker groups that follow the metadata.
 func (p Peers) masters(ctx context.Context, sharing map[string]string) (map[string]string, error) {
 	var info protocol.ClusterInfo
 	resp, err := p.NameServers.Call(ctx, &remoting.Command{Code: protocol.GetBrokerClusterInfo})
@@ -105,7 +112,6 @@ func (p Peers) masters(ctx context.Context, sharing map[string]string) (map[stri
 			masters[name] = group.Master()
 		}
 	}
-	delete(masters, p.Broker)
 	return masters, nil
 }
 

@@ -186,6 +186,16 @@ func (m *Manager) Len() int {
 	return len(m.pending.halves)
 }
 
+// StoredBefore returns the number of pending transactions that began before a time in Unix milliseconds.
+func (m *Manager) StoredBefore(ms int64) (n int64) {
+	m.pending.each(func(h *half) {
+		if h.storeTime < ms {
+			n++
+		}
+	})
+	return n
+}
+
 // Topics returns the number of pending transactions by topic. The topic is "" while the half message cannot be read.
 func (m *Manager) Topics() map[string]int {
 	counts := map[string]int{}

@@ -103,23 +103,39 @@ func (h *DefinitionHandler) Apply(x *remoting.Exchange) (*remoting.Command, erro
 	if faults := h.check(x, &d, values); len(faults) > 0 {
 		return handler.JSON(protocol.DefinitionFaults{Faults: faults[:min(len(faults), maxFaults)]}), nil
 	}
-	return h.Sharing.serve(x, scoped{
+	request := settingsRequest(values, isForced(x))
+	request.Command = "goddard cluster apply FILE"
+	for _, t := range d.Topics {
+		if len(t.Brokers) > 0 {
+			request.Topics = append(request.Topics, protocol.ProposeTopic(t.Config, true, t.Brokers...))
+		}
+	}
+	edits := func() []metasync.Edit { return h.edits(&d, request.Forced) }
+	change := scoped{
 		timeout: applyTimeout,
 		decide: func(ctx context.Context, _ []string, _ bool) (metasync.Decision, error) {
-			return h.Sharing.Master.Define(ctx, h.edits(&d), func() []metadata.Op { return h.Sharing.Settings.Ops(values, false) })
+			return h.Sharing.Master.Define(ctx, edits(), func() []metadata.Op { return h.Sharing.Settings.Ops(values, false) })
 		},
 		await: func(ctx context.Context, p metadata.Position) error {
-			if err := h.Sharing.Master.AwaitEdits(ctx, p, h.edits(&d)); err != nil {
+			if err := h.Sharing.Master.AwaitEdits(ctx, p, edits()); err != nil {
 				return err
 			}
 			if err := h.Groups.Lanes.await(ctx, groupNames(groups)); err != nil {
 				return err
 			}
+			h.Topics.Queues.Settle(h.Topics.Queues.Closing()...)
 			h.Topics.Registrar.Wait(ctx)
 			return h.Sharing.Settings.Follow(h.Settings.SetShared)
 		},
-		execute: func() (*remoting.Command, error) { return checked, nil },
-	})
+	}
+	change = guarded(h.Topics.Guard, change, request, always(request))
+	change.execute = func() (*remoting.Command, error) { // without a decision, the request only checks
+		if _, err := h.Topics.Guard.Check(request); err != nil {
+			return nil, err
+		}
+		return checked, nil
+	}
+	return h.Sharing.serve(x, change)
 }
 
 var errOwnName = errors.New("brokers create it themselves, so it cannot be defined")
@@ -142,9 +158,9 @@ func (h *DefinitionHandler) check(x *remoting.Exchange, d *protocol.Definitions,
 			err = errOwnName
 		}
 		if before := h.Topics.Topics.Get(c.TopicName); err == nil && before != nil && slices.Contains(t.Brokers, own) {
-			_, err = h.previewTopic(&before.TopicConfig, c)
+			_, err = h.previewTopic(&before.TopicConfig, c, isForced(x))
 		} else if err == nil && slices.Contains(t.Brokers, own) {
-			_, err = h.previewTopic(nil, c)
+			_, err = h.previewTopic(nil, c, isForced(x))
 		}
 		add(metadata.Topics, c.TopicName, err)
 	}
@@ -196,23 +212,23 @@ func (h *DefinitionHandler) checkLimits(topics []protocol.TopicDefinition) (refu
 }
 
 // previewTopic returns c if a topic with the settings before can get these.
-func (h *DefinitionHandler) previewTopic(before, c *protocol.TopicConfig) (*protocol.TopicConfig, error) {
+func (h *DefinitionHandler) previewTopic(before, c *protocol.TopicConfig, forced bool) (*protocol.TopicConfig, error) {
 	var old map[string]string
 	if before != nil {
 		old = before.Attributes
 	}
-	next, err := h.Topics.Topics.Preview(before, c, protocol.AttributeChanges(old, c.Attributes))
+	next, err := h.Topics.preview(before, c, protocol.AttributeChanges(old, c.Attributes), forced)
 	if err != nil {
 		return nil, cmp.Or(attr.Topic.CheckAll(c.Attributes), err)
 	}
 	return next, nil
 }
 
-func (h *DefinitionHandler) edits(d *protocol.Definitions) (edits []metasync.Edit) {
+func (h *DefinitionHandler) edits(d *protocol.Definitions, forced bool) (edits []metasync.Edit) {
 	for _, t := range d.Topics {
 		edits = append(edits, metasync.Edit{Kind: metadata.Topics, Name: t.Config.TopicName, Groups: t.Brokers,
 			Settings: editTopic(t.Config.TopicName, func(before *protocol.TopicConfig) (*protocol.TopicConfig, error) {
-				return h.previewTopic(before, t.Config)
+				return h.previewTopic(before, t.Config, forced)
 			})})
 	}
 	for _, g := range d.Groups {

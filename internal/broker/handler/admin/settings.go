@@ -23,6 +23,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/replica/metasync"
 	"github.com/goddard-mq/goddard/internal/broker/replica/role"
 	"github.com/goddard-mq/goddard/internal/broker/state/inventory"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/lossguard"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -51,6 +52,8 @@ type SettingsHandler struct {
 	// Registered blocks until the name servers have all changes, or until ctx ends.
 	Registered func(ctx context.Context)
 	Sharing    *Sharing
+	Guard      *lossguard.Guard
+	Delay      *lossguard.Delay
 	Inherited  *datasettings.Settings[brokerconfig.Config]
 
 	mu      vsync.Mutex // held during an update; guards the rest
@@ -123,7 +126,7 @@ func (h *SettingsHandler) Update(x *remoting.Exchange) (*remoting.Command, error
 		}
 		values = append(slices.DeleteFunc(values, func(kv config.KV) bool { return kv.Key == p.Key }), setting)
 	}
-	return h.Sharing.serve(x, scoped{
+	change := scoped{
 		decide: func(ctx context.Context, groups []string, all bool) (metasync.Decision, error) {
 			if len(h.try(values)) > 0 || !all && !slices.Equal(groups, []string{h.Config.Load().Identity.Name}) {
 				return metasync.Decision{}, metasync.ErrLocal // the remark names the invalid values
@@ -131,7 +134,9 @@ func (h *SettingsHandler) Update(x *remoting.Exchange) (*remoting.Command, error
 			return h.Sharing.Settings.Define(ctx, values, !all)
 		},
 		execute: func() (*remoting.Command, error) { return h.execute(x, properties) },
-	})
+	}
+	request := settingsRequest(values, isForced(x))
+	return h.serveGuarded(x, change, request, always(request))
 }
 
 // CheckSetting returns an error if no request may change a setting.
@@ -271,11 +276,15 @@ func (u *settingsUpdate) remark() string {
 }
 
 func (h *SettingsHandler) setLocked(properties []config.Property, addr string) (u settingsUpdate) {
+	accepted := protocol.ProposedChange{Settings: map[string]string{}}
 	for _, p := range properties {
 		if config.IsHidden(p.Key, p.Value) { // a tool has sent back what it has read
 			continue
 		}
 		known, changed, err := h.Config.Set(p.Key, p.Value)
+		if err == nil {
+			accepted.Settings[p.Key] = p.Value
+		}
 		switch {
 		case err != nil:
 			h.Logger.Warn("invalid setting ignored", "key", p.Key, "value", config.Shown(p.Key, p.Value), "addr", addr, "err", err)
@@ -296,5 +305,6 @@ func (h *SettingsHandler) setLocked(properties []config.Property, addr string) (
 	if slices.Contains(u.keys(), safedefaults.Marker) {
 		h.Inherited.FollowMarker()
 	}
+	h.Delay.Accept(&accepted)
 	return u
 }

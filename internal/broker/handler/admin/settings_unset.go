@@ -10,6 +10,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/broker/replica/metasync"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/lossguard"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -31,7 +32,7 @@ func (h *SettingsHandler) Unset(x *remoting.Exchange) (*remoting.Command, error)
 	if err := h.checkUnset(x, keys); err != nil {
 		return nil, err
 	}
-	return h.Sharing.serve(x, scoped{
+	change := scoped{
 		decide: func(ctx context.Context, groups []string, all bool) (metasync.Decision, error) {
 			if !all && !slices.Equal(groups, []string{h.Sharing.Group}) {
 				return metasync.Decision{}, metasync.ErrLocal
@@ -53,7 +54,28 @@ func (h *SettingsHandler) Unset(x *remoting.Exchange) (*remoting.Command, error)
 			}
 			return &remoting.Command{Remark: u.remark(), Body: []byte(strings.Join(shared, " "))}, nil
 		},
-	})
+	}
+	shared := func(all bool) *lossguard.Request {
+		if all {
+			return unsetRequest(x, keys, nil)
+		}
+		return unsetRequest(x, keys, h.Sharing.Settings.Values(false))
+	}
+	return h.serveGuarded(x, change, unsetRequest(x, keys, h.Sharing.Settings.Values(true)), shared)
+}
+
+// unsetRequest returns the request that unsets settings. Those that are in remaining get their values from there.
+func unsetRequest(x *remoting.Exchange, keys []string, remaining map[string]string) *lossguard.Request {
+	r := settingsRequest(nil, isForced(x))
+	for _, key := range keys {
+		if value, found := remaining[key]; found {
+			r.Settings[key] = value
+		} else {
+			r.Unset = append(r.Unset, key)
+		}
+	}
+	r.Unsets = keys
+	return r
 }
 
 // checkUnset returns an error unless the request could also set the settings to their original values.

@@ -22,6 +22,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/table/namespacelimit"
 	"github.com/goddard-mq/goddard/internal/broker/table/nametable"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/lossguard"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -39,6 +40,8 @@ type TopicHandler struct {
 	State  *state.State
 	Role   *role.Role
 	Limits *namespacelimit.Limiter
+	Guard  *lossguard.Guard
+	Queues *lossguard.Queues
 
 	Sharing   *Sharing
 	Resends   *ResendHandler
@@ -73,21 +76,60 @@ func (h *TopicHandler) Update(x *remoting.Exchange) (*remoting.Command, error) {
 	if err := cmp.Or(refuseOnSlave(h.Role), h.check(c.TopicName), checkFilterType(c)); err != nil {
 		return nil, err
 	}
+	forced := isForced(x)
 	preview := func(before *protocol.TopicConfig) (*protocol.TopicConfig, error) {
 		if req.New && before != nil {
 			return h.Topics.Preview(before, topic.KeepReadable(before, c), changes)
 		}
-		return h.Topics.Preview(before, c, changes)
+		return h.preview(before, c, changes, forced)
 	}
 	change := h.Sharing.define(metadata.Topics, c.TopicName, editTopic(c.TopicName, preview), func() error {
 		if req.New {
 			return h.createLocally(c, changes)
 		}
-		_, err := h.Topics.Update(c, changes)
+		_, err := h.Topics.Update(h.Queues.Keep(h.current(c.TopicName), c, changes, forced))
+		if err == nil {
+			h.Queues.Settle(c.TopicName)
+		}
 		return err
 	})
+	change.await = h.settling(change.await, c.TopicName)
 	change.contended = h.Limits.NeedsDecision(c)
-	return h.Sharing.serve(x, change)
+	request := &lossguard.Request{Forced: forced}
+	request.Topics = []protocol.ProposedTopic{protocol.ProposeTopic(c, false)}
+	request.Topics[0].Attributes = changes
+	return h.Sharing.serve(x, guarded(h.Guard, change, request, always(request)))
+}
+
+// current returns the settings of a topic at this broker, or nil.
+func (h *TopicHandler) current(name string) *protocol.TopicConfig {
+	if t := h.Topics.Get(name); t != nil {
+		return &t.TopicConfig
+	}
+	return nil
+}
+
+// preview is topic.Table.Preview for a request, whose removed queues may have to stay readable.
+func (h *TopicHandler) preview(
+	before, c *protocol.TopicConfig, changes topic.Changes, forced bool,
+) (*protocol.TopicConfig, error) {
+	c, changes = h.Queues.Keep(before, c, changes, forced)
+	return h.Topics.Preview(before, c, changes)
+}
+
+// settling returns a scoped.await that also removes the closed queues of a topic, if they are consumed.
+func (h *TopicHandler) settling(
+	await func(context.Context, metadata.Position) error, name string,
+) func(context.Context, metadata.Position) error {
+	return func(ctx context.Context, p metadata.Position) error {
+		if err := await(ctx, p); err != nil {
+			return err
+		}
+		if h.Queues.Settle(name) {
+			h.Sharing.Master.Report(ctx)
+		}
+		return nil
+	}
 }
 
 // createLocally creates a topic at this broker, without a decision of the controllers.
@@ -123,11 +165,34 @@ func (h *TopicHandler) UpdateList(x *remoting.Exchange) (*remoting.Command, erro
 			return nil, err
 		}
 	}
-	local, err := h.decideList(req.TopicConfigList)
-	if err != nil {
-		return nil, err
+	request := &lossguard.Request{Forced: isForced(x)}
+	for _, c := range req.TopicConfigList {
+		request.Topics = append(request.Topics, protocol.ProposeTopic(c, false))
 	}
-	return h.Sharing.reported(h.Topics.UpdateList(local))
+	change := scoped{execute: func() (*remoting.Command, error) {
+		return h.Sharing.reported(h.updateList(req.TopicConfigList, request.Forced))
+	}}
+	return guarded(h.Guard, change, request, always(request)).execute()
+}
+
+// updateList changes topics whose attributes are changes.
+func (h *TopicHandler) updateList(list []*protocol.TopicConfig, forced bool) error {
+	kept := make([]*protocol.TopicConfig, len(list))
+	names := make([]string, len(list))
+	for i, c := range list {
+		next, changes := h.Queues.Keep(h.current(c.TopicName), c, c.Attributes, forced)
+		kept[i] = next.Clone()
+		kept[i].Attributes = changes
+		names[i] = c.TopicName
+	}
+	local, err := h.decideList(kept)
+	if err == nil {
+		err = h.Topics.UpdateList(local)
+	}
+	if err == nil {
+		h.Queues.Settle(names...)
+	}
+	return err
 }
 
 // decideList has a list of topics decided if the limits of a namespace require that. It returns the topics that the

@@ -32,6 +32,21 @@ func MayUnset(key string) bool {
 // Original returns the values that settings have without changes by requests.
 func (s *Settings) Original(keys []string) ([]config.KV, error) { return s.d.Original(keys) }
 
+// Values returns the shared values of the cluster, and with ofGroup also those of this broker group, which override them.
+func (s *Settings) Values(ofGroup bool) map[string]string {
+	values := map[string]string{}
+	if !s.d.Controlled { // Unset drops the values from a backup
+		return values
+	}
+	for key, v := range s.desired() {
+		e, exists := s.d.Store.Get(metadata.Settings, key)
+		if ofGroup || (exists && e.Decode(&v) == nil) {
+			values[key] = v.Value
+		}
+	}
+	return values
+}
+
 // DefineUnset is like Define, but discards the values of the settings.
 func (s *Settings) DefineUnset(ctx context.Context, keys []string, ownGroup bool) (Decision, error) {
 	keys = slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !Shareable(key) })

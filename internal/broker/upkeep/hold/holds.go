@@ -29,18 +29,23 @@ func (s *Service) holdsIn(t *topic.Config) (holds []*hold) {
 	if keptOutsideLog(t) {
 		return nil
 	}
+	for group, spans := range s.Unread(t) {
+		if s.d.Groups.Get(group).HoldsLog() {
+			holds = append(holds, s.newHold(group, t.TopicName, spans))
+		}
+	}
+	return holds
+}
+
+// Unread is like readers.List.Unread, but a group also needs its dead letters that were not resent.
+func (s *Service) Unread(t *topic.Config) map[string]readers.Spans {
 	unread := s.d.Readers.Unread(t)
 	if group, ok := ownerOfLetters(t.TopicName); ok {
 		if spans := s.openLetters(t); len(spans) > 0 {
 			unread[group] = spans
 		}
 	}
-	for group, spans := range unread {
-		if s.d.Groups.Get(group).HoldsLog() {
-			holds = append(holds, s.newHold(group, t.TopicName, spans))
-		}
-	}
-	return holds
+	return unread
 }
 
 // keptOutsideLog reports whether the messages of a topic outlive their log file. Retention removes no file before its

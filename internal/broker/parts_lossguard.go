@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+// This file creates the parts that keep a change from removing unread messages.
+
+package broker
+
+import (
+	"context"
+	"slices"
+
+	"github.com/goddard-mq/goddard/internal/broker/handler/admin"
+	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/lossguard"
+	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/config/safedefaults"
+)
+
+// retentionTime is the setting that ends the hold of expired messages when an operator sets it.
+const retentionTime = "fileReservedTime"
+
+// losses holds the parts of package lossguard.
+type losses struct {
+	guard  *lossguard.Guard
+	queues *lossguard.Queues
+	delay  *lossguard.Delay
+	// timeInConfiguration is true if the broker's flags, environment or file set retentionTime.
+	timeInConfiguration bool
+}
+
+func (b *Broker) refusesLoss() bool { return b.cfg.Load().Loss.Refuse }
+
+// openLimitDelay reads the storage limits of the last run, with which the store may have to be opened.
+func (b *Broker) openLimitDelay(_ context.Context, d *Deps) error {
+	b.losses.timeInConfiguration = slices.Contains(slices.Concat(d.Pinned, d.InFile), retentionTime)
+	b.losses.delay = lossguard.OpenDelay(lossguard.DelayDeps{
+		Logger:  b.log,
+		FS:      d.FS,
+		Root:    b.cfg.Load().Store.Root,
+		Refuses: b.refusesLoss,
+		Limits:  func() lossguard.Limits { return b.cfg.Load().Limits(b.inherited.Chosen(retentionTime)) },
+		Apply:   b.shares.ConfigureStore,
+	})
+	b.shares.AdjustRetention(b.losses.delay.Raise)
+	return nil
+}
+
+// createClosingQueues creates the part that removes queues when they are consumed.
+func (b *Broker) createClosingQueues(context.Context, *Deps) error {
+	b.losses.queues = lossguard.NewQueues(lossguard.QueuesDeps{
+		Logger:  b.log,
+		Store:   b.store,
+		Topics:  b.topics,
+		Readers: b.readers,
+		Refuses: b.refusesLoss,
+		Refusal: b.refusal,
+	})
+	b.state.Add(state.Component{Name: "closed queues", Run: b.losses.queues.Run})
+	return nil
+}
+
+// createLossGuard creates the part that checks changes.
+func (b *Broker) createLossGuard(_ context.Context, d *Deps) error {
+	b.losses.delay.Begin(b.store.LogEnd() == 0)
+	b.losses.guard = lossguard.New(lossguard.Deps{
+		Logger:      b.log,
+		Broker:      b.cfg.Load().Identity.Name,
+		Store:       b.store,
+		Topics:      b.topics,
+		Delay:       b.losses.delay,
+		Refuses:     b.refusesLoss,
+		Preview:     b.previewLimits,
+		Unread:      b.holds.Unread,
+		OtherGroups: b.view.OtherGroups,
+		Undecided:   b.transactions.StoredBefore,
+		Peers: lossguard.Peers{
+			Metadata: d.Metadata,
+			Client:   b.client,
+			Masters:  b.peers(d).Masters,
+			Leads:    b.role.IsMaster,
+		},
+	})
+	return nil
+}
+
+// previewLimits implements lossguard.Deps.Preview.
+func (b *Broker) previewLimits(set map[string]string, unset []string) (lossguard.Limits, error) {
+	timeChosen := b.inherited.Chosen(retentionTime)
+	values := b.newDefaults(set[safedefaults.Marker])
+	if len(unset) > 0 {
+		original, err := b.sharing.Settings.Original(unset)
+		if err != nil {
+			return lossguard.Limits{}, err
+		}
+		values = append(values, original...)
+	}
+	for key, value := range set {
+		values = append(values, config.KV{Key: key, Value: value})
+	}
+	trial := config.NewLive(*b.cfg.Load())
+	invalid := admin.SetEach(values, func(kv config.KV) error {
+		_, _, err := trial.Set(kv.Key, kv.Value)
+		return err
+	})
+	if _, given := set[retentionTime]; given && !slices.Contains(invalid, retentionTime) {
+		timeChosen = true
+	} else if slices.Contains(unset, retentionTime) {
+		timeChosen = b.losses.timeInConfiguration
+	}
+	return trial.Load().Limits(timeChosen), nil
+}
+
+// newDefaults returns the values that a change to a set of defaults gives to the settings that nobody has chosen.
+func (b *Broker) newDefaults(set string) (values []config.KV) {
+	if set != safedefaults.Safe && set != safedefaults.RocketMQ {
+		return nil
+	}
+	builtIn := DefaultConfig()
+	for _, e := range safedefaults.Table {
+		kv := config.KV{Key: e.Key, Value: e.Value}
+		if set == safedefaults.RocketMQ {
+			kv.Value, _ = config.Get(&builtIn, e.Key)
+		}
+		if !b.inherited.Chosen(e.Key) {
+			values = append(values, kv)
+		}
+	}
+	return values
+}

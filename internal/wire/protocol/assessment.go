@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package protocol
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+)
+
+// AssessChange asks a broker which of its unread messages a change would remove. It changes nothing. The body of the
+// request is a ProposedChange, and that of the response is an Assessment. Only Goddard has this request.
+const AssessChange int32 = 902170
+
+// ForceField is a header field of the requests that change settings or topics. With the value "true", the broker makes
+// the change even if that removes unread messages. Only Goddard has this field.
+const ForceField = "goddardForce"
+
+// ErrWouldLose is the cause for which a broker refuses a change without ForceField.
+const ErrWouldLose Cause = "the change could remove unread messages"
+
+// ProposedChange is a change of broker settings and topics.
+type ProposedChange struct {
+	Settings map[string]string `json:"settings,omitempty"`
+	// Unset has the settings that return to their values in the broker's own configuration.
+	Unset  []string        `json:"unset,omitempty"`
+	Topics []ProposedTopic `json:"topics,omitempty"`
+}
+
+// ProposedTopic is a change of one topic.
+type ProposedTopic struct {
+	Name string `json:"name"`
+	// Brokers has the broker groups at which the topic changes. If it is empty, the topic changes at all.
+	Brokers     []string `json:"brokers,omitempty"`
+	ReadQueues  int32    `json:"readQueues"`
+	WriteQueues int32    `json:"writeQueues"`
+	// Attributes has changes in the form of AttributeChanges. With Complete, it has all attributes instead.
+	Attributes map[string]string `json:"attributes,omitempty"`
+	Complete   bool              `json:"complete,omitempty"`
+}
+
+// ProposeTopic returns the change that gives a topic the settings c. complete is ProposedTopic.Complete.
+func ProposeTopic(c *TopicConfig, complete bool, brokers ...string) ProposedTopic {
+	return ProposedTopic{
+		Name:        c.TopicName,
+		Brokers:     brokers,
+		ReadQueues:  c.ReadQueueNums,
+		WriteQueues: c.WriteQueueNums,
+		Attributes:  c.Attributes,
+		Complete:    complete,
+	}
+}
+
+// Limit is a kind of limit beyond which a broker removes messages.
+type Limit string
+
+// Values of Limit.
+const (
+	LimitTime         Limit = "time"         // the retention time of the broker or of a topic
+	LimitSize         Limit = "size"         // fileReservedBytes
+	LimitDisk         Limit = "disk"         // the disk usage above which unexpired messages are removed
+	LimitTransactions Limit = "transactions" // the time that all checks of a transaction take
+	LimitLite         Limit = "lite"         // the time after which an idle lite topic is deleted
+	LimitQueues       Limit = "queues"       // the number of readable queues
+)
+
+// LoweredLimit is a limit that a change lowers.
+type LoweredLimit struct {
+	Limit Limit `json:"limit"`
+	// Topic is "" for a limit of the whole broker.
+	Topic string `json:"topic,omitempty"`
+	// To is the new limit with its unit, such as "36h".
+	To string `json:"to"`
+}
+
+// Assessment describes what a ProposedChange would cost.
+type Assessment struct {
+	// Guarded is true if the broker refuses to lose messages, and keeps removed queues readable until they are consumed.
+	Guarded bool           `json:"guarded"`
+	Lowered []LoweredLimit `json:"lowered,omitempty"`
+	// Unread has the number of unread messages that are beyond the new limits, by consumer group.
+	Unread map[string]int64 `json:"unread,omitempty"`
+	// Transactions is the number of undecided transactions that the broker would give up.
+	Transactions int64 `json:"transactions,omitempty"`
+}
+
+// Loses reports whether the change would remove unread messages or give up transactions.
+func (a *Assessment) Loses() bool { return len(a.Unread) > 0 || a.Transactions > 0 }
+
+// AddUnread counts messages that a group would lose.
+func (a *Assessment) AddUnread(group string, messages int64) {
+	if messages <= 0 {
+		return
+	}
+	if a.Unread == nil {
+		a.Unread = map[string]int64{}
+	}
+	a.Unread[group] += messages
+}
+
+// Add adds the costs at another broker group. It does not change Guarded.
+func (a *Assessment) Add(other *Assessment) {
+	known := make(map[LoweredLimit]bool, len(a.Lowered))
+	for _, l := range a.Lowered {
+		known[l] = true
+	}
+	for _, l := range other.Lowered {
+		if !known[l] {
+			a.Lowered = append(a.Lowered, l)
+		}
+	}
+	for group, n := range other.Unread {
+		a.AddUnread(group, n)
+	}
+	a.Transactions += other.Transactions
+}
+
+// WorstGroups returns the few groups in Unread that lose the most, and the number of the others.
+func (a *Assessment) WorstGroups() (groups []string, others int) {
+	const most = 5
+	groups = slices.SortedFunc(maps.Keys(a.Unread), func(x, y string) int {
+		return cmp.Or(cmp.Compare(a.Unread[y], a.Unread[x]), cmp.Compare(x, y))
+	})
+	return groups[:min(len(groups), most)], max(len(groups)-most, 0)
+}
