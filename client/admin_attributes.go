@@ -74,8 +74,18 @@ func (a *Admin) TopicAttributes(ctx context.Context, topic string) (Attributes, 
 	return configs[admin.SortedKeys(configs)[0]].Attributes, nil
 }
 
-// SetTopicAttributes changes attributes of a topic at all brokers that have the topic. It gives no warning if the
-// change deletes messages, for example if it shortens "reserve.time", the topic's retention time.
+// ErrWouldLoseMessages is wrapped by the error of [Admin.SetTopicAttributes] if a broker has refused the change, because
+// it could remove unread messages. The error names the groups that would lose them.
+var ErrWouldLoseMessages error = protocol.ErrWouldLose
+
+// ForceTopicAttributes is like [Admin.SetTopicAttributes], but makes the change even if it removes unread messages.
+func (a *Admin) ForceTopicAttributes(ctx context.Context, topic string, attributes Attributes) error {
+	return a.SetTopicAttributes(admin.Force(ctx, true), topic, attributes)
+}
+
+// SetTopicAttributes changes attributes of a topic at all brokers that have the topic. A change can delete messages, for
+// example if it shortens "reserve.time", the topic's retention time. If some of them are unread and the cluster has the
+// safe defaults, the error wraps [ErrWouldLoseMessages]. Other clusters make the change.
 func (a *Admin) SetTopicAttributes(ctx context.Context, topic string, attributes Attributes) error {
 	op := "set attributes of topic " + topic
 	configs, err := topicadmin.TopicConfigsToChange(ctx, a.a, a.oneCluster(), a.cfg.cluster.fullName(topic))

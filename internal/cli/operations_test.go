@@ -72,7 +72,7 @@ func TestSettingsAndClusterCommands(t *testing.T) {
 	c := testcluster.Start(t, testcluster.Config{})
 	for _, s := range []invocation{
 		{"a setting", "config get fileReservedTime", exitOK, `SERVER +KEY +VALUE\nbroker-a \(\S+\)  fileReservedTime  72\n`, ""},
-		{"change it", "config set fileReservedTime=48 -b broker-a", exitOK, `broker-a \(\S+\): fileReservedTime=48, was 72\n`, ""},
+		{"change it", "config set fileReservedTime=48 -b broker-a", exitOK, `broker-a \(\S+\): fileReservedTime=48, was 72\n`, "instead of 72"},
 		{"it is changed", "config get fileReservedTime -o json", exitOK, `{"server":"broker-a \(\S+\)","settings":{"fileReservedTime":"48"}}\n`, ""},
 		{"one that needs a restart", "config set sendMessageThreadPoolNums=3", exitOK, `.*sendMessageThreadPoolNums=3, was \d+( \(takes effect after a restart\))?\n`, ""},
 		{"name servers", "config get orderMessageEnable --of-nameservers", exitOK, `SERVER +KEY +VALUE\nname server \S+  orderMessageEnable  false\n`, ""},

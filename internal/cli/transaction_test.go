@@ -99,7 +99,7 @@ func TestResumeTransactions(t *testing.T) {
 	c := testcluster.Start(t, testcluster.Config{})
 	do := func(args string) string { return must(t, c, "", strings.Fields(args)...) }
 	do("topic create orders --queues 1")
-	do("config set transactionTimeOut=1 transactionCheckInterval=100 transactionCheckMax=1")
+	do("config set transactionTimeOut=1 transactionCheckInterval=100 transactionCheckMax=1 --yes")
 	undecided := func(context.Context, *client.Received) (bool, error) { return false, client.ErrUndecided }
 	p, err := client.NewProducer(client.NameServers(c.NameServerText()), client.SendTimeout(patience),
 		client.ProducerGroup("shop"), client.CheckTransaction(undecided))

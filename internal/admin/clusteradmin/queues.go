@@ -314,7 +314,8 @@ func RemoveQueues(ctx context.Context, a *admin.Conn, topic string, changes []to
 	_, err = admin.Change("remove queues of topic "+topic, queueBrokers(changes), func(b admin.Broker) error {
 		c := changes[slices.IndexFunc(changes, func(c topicadmin.QueueChange) bool { return c.Broker == b })]
 		c.Config = configs[b.Name]
-		if err := setQueues(ctx, a, &c, c.To, c.To); err != nil {
+		// The queues are checked here, before and after, so the broker need not keep them.
+		if err := setQueues(admin.Force(ctx, true), a, &c, c.To, c.To); err != nil {
 			return err
 		}
 		for q := c.To; q < c.From; q++ {

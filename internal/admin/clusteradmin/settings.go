@@ -156,8 +156,13 @@ func changeSettings(ctx context.Context, a *admin.Conn, servers []admin.Settings
 				running = append(running, admin.Broker{Name: s.Group, Addr: s.Addr})
 			}
 		}
-		// After a refusal, each broker gives its own reason below.
-		d, _ = a.Decide(ctx, running, shared.IsWhole(), false, &remoting.Command{Code: protocol.UpdateBrokerConfig, Body: []byte(body.String())})
+		req := &remoting.Command{Code: protocol.UpdateBrokerConfig, Body: []byte(body.String())}
+		var err error
+		d, err = a.Decide(ctx, running, shared.IsWhole(), false, req)
+		// A loss at one broker group stops the change at all. After another refusal, each broker gives its own reason below.
+		if errors.Is(err, protocol.ErrWouldLose) {
+			return nil, err
+		}
 	}
 	later := make(chan string, len(servers))
 	results, err := admin.Each("change the settings", servers, func(s admin.SettingsServer) (*SettingsChange, error) {

@@ -5,6 +5,10 @@
 // the same sharding key, or break deduplication.
 //
 // The functions of this package change nothing. They return warnings, which the front ends (the command line, the
-// console and mqadmin) show to the user. A front end may refuse a change if the warning says that data would be lost.
-// Goddard's mqadmin never refuses, because RocketMQ's tool of that name does not refuse either.
+// console and mqadmin) show to the user.
+//
+// The brokers decide whether a change removes unread messages, and refuse it (package broker/upkeep/lossguard). loss.go
+// turns their answers into warnings. The rules for retention and removed queues in the other files serve the brokers that
+// refuse nothing, such as Java's and those of release 1.2. The command line then refuses in their place, but Goddard's
+// mqadmin does not, because RocketMQ's tool of that name does not either.
 package safety

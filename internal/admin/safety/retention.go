@@ -19,7 +19,13 @@ import (
 )
 
 // Settings returns the warnings about new values of broker settings.
-func Settings(ctx context.Context, a *admin.Conn, t admin.Target, values map[string]string) (all Warnings, err error) {
+func Settings(ctx context.Context, a *admin.Conn, t admin.Target, values map[string]string) (Warnings, error) {
+	lowered, err := storageLimits(ctx, a, t, values)
+	return Assess(ctx, a, t, &protocol.ProposedChange{Settings: withoutSecrets(values)}).With(lowered), err
+}
+
+// storageLimits returns a warning for each of config.StorageLimits that is lowered.
+func storageLimits(ctx context.Context, a *admin.Conn, t admin.Target, values map[string]string) (all Warnings, err error) {
 	if !slices.ContainsFunc(config.StorageLimits, func(key string) bool { return values[key] != "" }) {
 		return nil, nil
 	}

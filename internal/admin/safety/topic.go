@@ -47,6 +47,12 @@ func NewChecker(ctx context.Context, a *admin.Conn, t admin.Target) *Checker {
 
 // Topic returns the warnings about a topic whose settings are replaced at the broker groups in changed.
 func (c *Checker) Topic(ctx context.Context, topic string, before, changed Configs) Warnings {
+	costs := TopicCosts(ctx, c.a, c.target, map[string]Configs{topic: before}, map[string]Configs{topic: changed}, c.Settings)
+	return costs.With(c.TopicWithoutCosts(ctx, topic, before, changed))
+}
+
+// TopicWithoutCosts is like Topic, for a caller that asks for the Costs of many topics at once.
+func (c *Checker) TopicWithoutCosts(ctx context.Context, topic string, before, changed Configs) Warnings {
 	after := Configs{}
 	maps.Copy(after, before)
 	maps.Copy(after, changed)

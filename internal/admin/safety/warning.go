@@ -15,14 +15,16 @@ type Kind string
 
 // Values of Kind.
 const (
-	Unreadable Kind = "unreadable" // producers write to queues that nobody can read
-	Unread     Kind = "unread"     // messages are removed that a group has not consumed
-	Retention  Kind = "retention"  // messages are stored for a shorter time
-	InUse      Kind = "in-use"     // a group has members or unread messages
-	Order      Kind = "order"      // keys go to other queues
-	Duplicates Kind = "duplicates" // duplicates can pass a deduplication window
-	NoTier     Kind = "no-tier"    // a tiered topic is at brokers without a tiered store
-	NoLite     Kind = "no-lite"    // a parent of lite topics is at brokers without light message queues
+	Unreadable   Kind = "unreadable"   // producers write to queues that nobody can read
+	Unread       Kind = "unread"       // messages are removed that a group has not consumed
+	Retention    Kind = "retention"    // messages are stored for a shorter time
+	InUse        Kind = "in-use"       // a group has members or unread messages
+	Order        Kind = "order"        // keys go to other queues
+	Duplicates   Kind = "duplicates"   // duplicates can pass a deduplication window
+	NoTier       Kind = "no-tier"      // a tiered topic is at brokers without a tiered store
+	Transactions Kind = "transactions" // undecided transactions are checked for a shorter time
+	LiteExpiry   Kind = "lite-expiry"  // idle lite topics are deleted earlier
+	NoLite       Kind = "no-lite"      // a parent of lite topics is at brokers without light message queues
 )
 
 // Text is a sentence that the console can translate. An argument may be a Text, too.

@@ -102,7 +102,7 @@ func setTopicAtAll(ctx context.Context, a *admin.Conn, masters []admin.Broker, c
 	order := OrderConfOf(ctx, a, cfg.TopicName)
 	done, _, err := a.ChangeAll(ctx, "set topic "+cfg.TopicName, masters, false, topicRequest(cfg, isNew))
 	err = attr.Topic.Explain(err, cfg.Attributes)
-	AwaitRoute(ctx, a, cfg, done)
+	AwaitRoute(ctx, a, cfg, withoutClosing(ctx, a, cfg, done))
 	if len(done) > 0 {
 		noticeIneffective(ctx, a, done[0], cfg)
 	}
@@ -110,6 +110,23 @@ func setTopicAtAll(ctx context.Context, a *admin.Conn, masters []admin.Broker, c
 		err = errors.Join(err, failed)
 	}
 	return done, err
+}
+
+// withoutClosing returns the brokers that have a topic's new number of readable queues. It tells the user about the
+// others, which keep the removed queues until they are consumed.
+func withoutClosing(ctx context.Context, a *admin.Conn, cfg *protocol.TopicConfig, brokers []admin.Broker) []admin.Broker {
+	if len(brokers) == 0 || routeTells(ctx, a, cfg, brokers) {
+		return brokers
+	}
+	return slices.DeleteFunc(slices.Clone(brokers), func(b admin.Broker) bool {
+		now, err := TopicConfigAt(ctx, a, b.Addr, cfg.TopicName)
+		if err != nil || now.Attributes[attr.ReadQueuesTarget] == "" || now.ReadQueueNums <= cfg.ReadQueueNums {
+			return false
+		}
+		a.Notice("topic %s at %s: all %d queues stay readable until the removed ones are consumed",
+			cfg.TopicName, b.Name, now.ReadQueueNums)
+		return true
+	})
 }
 
 // noticeIneffective warns of attributes that have no effect after a broker has applied a change.
@@ -151,7 +168,8 @@ func AddTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.
 			continue
 		} else if i < 0 {
 			missing = append(missing, b)
-		} else if q := old.QueueDatas[i]; q.ReadQueueNums != cfg.ReadQueueNums || q.WriteQueueNums != cfg.WriteQueueNums {
+		} else if q := old.QueueDatas[i]; q.ReadQueueNums < cfg.ReadQueueNums || q.WriteQueueNums != cfg.WriteQueueNums {
+			// More readable queues are no conflict: they may be waiting for their removal.
 			return admin.Invalid("topic %s exists at %s with %d queues, not %d: 'goddard topic expand' and 'shrink' change their number",
 				cfg.TopicName, b.Name, q.WriteQueueNums, cfg.WriteQueueNums)
 		}

@@ -23,6 +23,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/text/textfile"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // applyFlags holds the flags of the command cluster apply.
@@ -42,7 +43,8 @@ func newClusterApply() *cobra.Command {
 			"does not name stay as they are, so nothing is deleted. If the file has a mistake, nothing changes,\n" +
 			"and the error names the line. Changes that lose messages need --force: removing queues that still\n" +
 			"have lag, more write queues than read queues, a shorter retention time of a topic, and lower storage\n" +
-			"limits.",
+			"limits. With the safe defaults, a lower limit needs --force only if it removes unread messages, and\n" +
+			"removed queues stay readable until they are consumed.",
 		Example: "  goddard cluster apply cluster.yaml --dry-run\n  goddard cluster apply cluster.yaml",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			command.BeginWork(cmd)
@@ -60,6 +62,7 @@ func newClusterApply() *cobra.Command {
 	f.AddWithoutBroker(cmd, "text", "json")
 	command.DryRunFlag(cmd, &f.dryRun)
 	cmd.Flags().BoolVar(&f.force, "force", false, "also make changes that lose messages")
+	cmd.Flags().BoolVarP(&f.force, "yes", "y", false, "the same as --force")
 	return cmd
 }
 
@@ -81,7 +84,7 @@ func readDefinitions(cmd *cobra.Command, path string) (*definitions.File, error)
 }
 
 func (f *applyFlags) run(cmd *cobra.Command, path string) error {
-	ctx := cmd.Context()
+	ctx := admin.Force(cmd.Context(), f.force)
 	file, err := readDefinitions(cmd, path)
 	if err != nil {
 		return err
@@ -105,7 +108,7 @@ func (f *applyFlags) run(cmd *cobra.Command, path string) error {
 		if refused, ok := errors.AsType[*clusteradmin.RefusedError](err); ok {
 			return plan.Refused(refused)
 		}
-		if err != nil {
+		if err != nil && (len(losses) == 0 || !errors.Is(err, protocol.ErrWouldLose)) {
 			return err
 		}
 	}
@@ -118,8 +121,19 @@ func (f *applyFlags) run(cmd *cobra.Command, path string) error {
 
 // check returns the warnings about a plan and, unless --force is given, the changes that would lose messages.
 func (f *applyFlags) check(ctx context.Context, a *admin.Conn, old *clusteradmin.Defined, plan *definitions.Plan) (all safety.Warnings, losses definitions.Faults) {
+	changed := map[string]safety.Configs{}
+	for _, t := range plan.Topics {
+		changed[t.Config.TopicName] = safety.Configs{}
+		for _, b := range t.Brokers {
+			changed[t.Config.TopicName][b] = t.Config
+		}
+	}
+	costs := safety.TopicCosts(ctx, a, f.Target, old.Topics, changed, plan.Settings)
+	lossy := []safety.Kind{safety.Unreadable, safety.LastValues, safety.Unchecked}
+	if !costs.Guarded { // otherwise the brokers decide, when they check the definitions
+		lossy = append(lossy, safety.Unread, safety.Retention)
+	}
 	add := func(kind, name string, warnings ...safety.Warning) {
-		lossy := []safety.Kind{safety.Unreadable, safety.Unread, safety.Retention, safety.LastValues, safety.Unchecked}
 		all = append(all, safety.Warnings(warnings).Without(lossy...)...)
 		w := safety.Warnings(warnings).First(lossy...)
 		if w == nil || f.force {
@@ -142,11 +156,13 @@ func (f *applyFlags) check(ctx context.Context, a *admin.Conn, old *clusteradmin
 	checker := safety.NewChecker(ctx, a, f.Target)
 	checker.Settings = plan.Settings
 	for _, t := range plan.Topics {
-		name, changed := t.Config.TopicName, safety.Configs{}
-		for _, b := range t.Brokers {
-			changed[b] = t.Config
-		}
-		add("topic", name, append(safety.Readable(t.Config), checker.Topic(ctx, name, old.Topics[name], changed)...)...)
+		name := t.Config.TopicName
+		warnings := checker.TopicWithoutCosts(ctx, name, old.Topics[name], changed[name])
+		add("topic", name, append(safety.Readable(t.Config), warnings...)...)
+	}
+	all = costs.With(all)
+	if !costs.Guarded { // --force has accepted these
+		all = all.Without(safety.Retention)
 	}
 	return all, losses
 }

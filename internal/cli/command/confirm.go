@@ -4,6 +4,7 @@
 package command
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/cli/render"
 )
@@ -26,6 +28,35 @@ type Confirmation struct{ Yes bool }
 func (c *Confirmation) AddTo(cmd *cobra.Command) {
 	cmd.Flags().BoolVarP(&c.Yes, "yes", "y", false,
 		"do not ask for confirmation; without a terminal, the command never asks")
+}
+
+// AddForcing adds --yes and --force, which mean the same, to a command whose change can remove unread messages.
+func (c *Confirmation) AddForcing(cmd *cobra.Command, usage string) {
+	cmd.Flags().BoolVar(&c.Yes, "force", false, usage)
+	cmd.Flags().BoolVarP(&c.Yes, "yes", "y", false, "do not ask for confirmation, and force the change like --force")
+}
+
+// Approve decides about a change that lowers a limit. On a terminal, it asks if the warnings are about a loss. It returns
+// the context for the change, and the warnings that the user has not seen yet.
+func (c *Confirmation) Approve(cmd *cobra.Command, warnings safety.Warnings) (context.Context, safety.Warnings, error) {
+	refusal := warnings.Refusal()
+	loss := warnings.First(safety.Refused, safety.Loss, safety.Retention, safety.LiteExpiry, safety.Transactions)
+	switch {
+	case c.Yes:
+		return admin.Force(cmd.Context(), true), warnings, nil
+	case loss != nil && c.Needed(cmd):
+		return admin.Force(cmd.Context(), refusal != nil), nil, c.AskDespite(cmd, warnings, "Change it?")
+	case refusal != nil:
+		return nil, nil, fmt.Errorf("%w. To make it anyway, repeat '%s' with --force", refusal, cmd.CommandPath())
+	}
+	return cmd.Context(), warnings, nil
+}
+
+// WarnWithoutTerminal prints the warnings about a deletion that a script makes without --yes.
+func WarnWithoutTerminal(cmd *cobra.Command, warnings safety.Warnings) {
+	for _, w := range warnings {
+		cmd.PrintErrf("goddard: %s; there is no terminal to ask for confirmation, and --yes hides this warning\n", w)
+	}
 }
 
 // DryRunFlag adds --dry-run to a command that changes something.

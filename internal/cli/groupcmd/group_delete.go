@@ -94,9 +94,7 @@ func confirmGroup(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, c 
 	}
 	if !c.Needed(cmd) {
 		warnings, _ := safety.GroupDeletion(cmd.Context(), a, f.Target, group) // A failed check must not stop a script.
-		for _, w := range warnings {
-			cmd.PrintErrf("goddard: %s; there is no terminal to ask for confirmation, and --yes hides this warning\n", w)
-		}
+		command.WarnWithoutTerminal(cmd, warnings)
 		return nil
 	}
 	if _, err := groupadmin.Group(cmd.Context(), a, f.Target, group); err != nil {

@@ -168,6 +168,9 @@ func updateBrokerConfig(c *call) error {
 	}
 	values := map[string]string{c.values["k"]: c.values["v"]}
 	warnings, _ := safety.Settings(c.ctx, c.admin, t, values) // the change itself reports brokers that fail
+	if err := warnings.Refusal(); err != nil {
+		return fmt.Errorf("%w. To make it anyway, run 'goddard config set %s=%s --force'", err, c.values["k"], c.values["v"])
+	}
 	warnings.Notify(c.admin)
 	changes, err := clusteradmin.SetBrokerSettings(c.ctx, c.admin, t, c.has("a"), values)
 	for _, change := range changes {

@@ -29,7 +29,8 @@ func newConfigSet() *cobra.Command {
 		Long: "Change settings of all brokers in the cluster, masters and slaves, or with --broker of one. The\n" +
 			"servers store the change, and it overrides their configuration files. The command reports settings\n" +
 			"that need a restart. On a terminal, it asks for confirmation if a lower limit makes brokers delete\n" +
-			"messages. After a restart, the flags and environment variables of a server override the change.\n\n" +
+			"messages. With the safe defaults, a script needs --force if unread messages would go. After a restart,\n" +
+			"the flags and environment variables of a server override the change.\n\n" +
 			"In a cluster that was started with --join, the controllers store the change, and brokers that do not\n" +
 			"run or join later get it, too. --broker NAME changes one broker group, and --broker HOST:PORT one\n" +
 			"broker. Both override the value of the cluster until it is set again. Without --join, brokers that\n" +
@@ -52,22 +53,17 @@ func newConfigSet() *cobra.Command {
 				return err
 			}
 			defer done()
-			if !f.nameServer && confirm.Needed(cmd) {
-				if err := confirmLimits(cmd, a, &f, &confirm, values); err != nil {
-					return f.Explain(err)
-				}
-			}
 			var changes []clusteradmin.SettingsChange
 			if f.nameServer {
 				changes, err = clusteradmin.SetNameServerSettings(cmd.Context(), a, values)
 			} else {
-				changes, err = clusteradmin.SetBrokerSettings(cmd.Context(), a, f.Target, true, values)
+				changes, err = setAtBrokers(cmd, a, f.Target, &confirm, values)
 			}
 			return errors.Join(printSettingsChanges(cmd, f.Output.Value, values, changes), f.Explain(err))
 		},
 	}
 	f.addTo(cmd)
-	confirm.AddTo(cmd)
+	confirm.AddForcing(cmd, "make the change even if it removes unread messages")
 	return cmd
 }
 
@@ -77,13 +73,27 @@ func hasSecretValue(key string) bool {
 	return strings.ContainsAny(key, ": ") && config.ShownText(key) != key
 }
 
-// confirmLimits requires a confirmation before brokers store fewer messages.
-func confirmLimits(cmd *cobra.Command, a *admin.Conn, f *settingsFlags, c *command.Confirmation, values map[string]string) error {
-	warnings, err := safety.Settings(cmd.Context(), a, f.Target, values)
-	if err != nil {
-		return err
+// setAtBrokers changes settings of brokers. If that lowers a limit, it asks or warns.
+func setAtBrokers(
+	cmd *cobra.Command, a *admin.Conn, t admin.Target, c *command.Confirmation, values map[string]string,
+) ([]clusteradmin.SettingsChange, error) {
+	var warnings safety.Warnings
+	if !c.Yes {
+		var err error
+		// A failed check must not stop a script. The change itself reports the brokers that fail.
+		if warnings, err = safety.Settings(cmd.Context(), a, t, values); err != nil && c.Needed(cmd) {
+			return nil, err
+		}
 	}
-	return c.AskDespite(cmd, warnings, "Change it?")
+	ctx, warnings, err := c.Approve(cmd, warnings)
+	if err != nil {
+		return nil, err
+	}
+	changes, err := clusteradmin.SetBrokerSettings(ctx, a, t, true, values)
+	if len(changes) > 0 {
+		warnings.Notify(a)
+	}
+	return changes, err
 }
 
 func printSettingsChanges(cmd *cobra.Command, format string, values map[string]string, changes []clusteradmin.SettingsChange) error {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/config"
@@ -48,7 +49,8 @@ func newConfigUnset() *cobra.Command {
 					return err
 				}
 			}
-			changes, failed := clusteradmin.UnsetBrokerSettings(cmd.Context(), a, f.Target, keys)
+			ctx := admin.Force(cmd.Context(), confirm.Yes)
+			changes, failed := clusteradmin.UnsetBrokerSettings(ctx, a, f.Target, keys)
 			for i, c := range changes {
 				if err := printSettingsChanges(cmd, f.Output.Value, c.New, changes[i:i+1]); err != nil {
 					return err
@@ -58,6 +60,6 @@ func newConfigUnset() *cobra.Command {
 		},
 	}
 	f.AddTo(cmd)
-	confirm.AddTo(cmd)
+	confirm.AddForcing(cmd, "make the change even if it removes unread messages")
 	return cmd
 }

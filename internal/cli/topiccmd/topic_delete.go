@@ -30,7 +30,7 @@ func newTopicDelete() *cobra.Command {
 		Long: "Delete topics and their messages from all brokers of a cluster, and from the name servers.\n\n" +
 			"If a producer still sends to the topic, the topic is auto-created again at its next send\n" +
 			"(autoCreateTopicEnable). On a terminal, the command asks for confirmation if the topic has unread\n" +
-			"messages.",
+			"messages. Without a terminal, it only warns.",
 		RunE: func(cmd *cobra.Command, topics []string) error {
 			a, done, err := f.Open()
 			if err != nil {
@@ -92,12 +92,16 @@ func previewTopicDelete(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFla
 	return nil
 }
 
-// confirmTopic requires a confirmation before unread messages are deleted.
+// confirmTopic requires a confirmation before unread messages are deleted. Without a terminal, it only warns.
 func confirmTopic(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, c *command.Confirmation, topic string) error {
-	if !c.Needed(cmd) {
+	if c.Yes {
 		return nil
 	}
 	warnings, err := safety.TopicDeletion(cmd.Context(), a, f.Target, topic)
+	if !c.Needed(cmd) { // A failed check must not stop a script.
+		command.WarnWithoutTerminal(cmd, warnings)
+		return nil
+	}
 	if err != nil {
 		return err
 	}

@@ -20,15 +20,18 @@ import (
 func newTopicUpdate() *cobra.Command {
 	var f command.ClusterFlags
 	var s topicSettings
-	var force, dryRun bool
+	var confirm command.Confirmation
+	var dryRun bool
 	cmd := &cobra.Command{
 		Use:   "update TOPIC",
 		Short: "Change settings of a topic",
 		Long: "Change settings of a topic at every broker that has it. Settings without a flag stay unchanged.\n" +
 			"--attribute=-NAME removes an attribute.\n\n" +
 			"To change the number of queues of a topic in use, prefer 'goddard topic expand' and\n" +
-			"'goddard topic shrink', which lose no messages. This command refuses to remove queues with unread\n" +
-			"messages, unless --force is given.",
+			"'goddard topic shrink', which lose no messages. This command does not remove queues with unread\n" +
+			"messages, unless --force is given.\n\n" +
+			"With the safe defaults, a shorter retention time needs --force if it removes unread messages. On a\n" +
+			"terminal, the command asks for confirmation instead.",
 		Example: "  goddard topic update orders --queues 32\n  goddard topic update orders --perm r\n" +
 			"  goddard topic update orders --retention 7d",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -37,18 +40,21 @@ func newTopicUpdate() *cobra.Command {
 				return err
 			}
 			defer done()
-			return f.Explain(updateTopic(cmd, a, &f, &s, args[0], force, dryRun))
+			return f.Explain(updateTopic(cmd, a, &f, &s, args[0], &confirm, dryRun))
 		},
 	}
 	f.AddTo(cmd)
 	s.addTo(cmd.Flags())
 	command.DryRunFlag(cmd, &dryRun)
-	cmd.Flags().BoolVar(&force, "force", false, "make the change even if it loses unread messages, or cannot be checked")
+	confirm.AddForcing(cmd, "make the change even if it loses unread messages, or cannot be checked")
 	return cmd
 }
 
 // updateTopic changes the settings that each broker has, because they may differ.
-func updateTopic(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, s *topicSettings, topic string, force, dryRun bool) error {
+func updateTopic(
+	cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, s *topicSettings, topic string,
+	confirm *command.Confirmation, dryRun bool,
+) error {
 	flags := cmd.Flags()
 	settingFlags := []string{
 		"queues", "read-queues", "write-queues", "perm", "order", "retention", "attribute", "dedup-window", "dedup-by",
@@ -73,14 +79,23 @@ func updateTopic(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, s *
 	}
 	topicadmin.DropFinishedRemovals(changes, attributes)
 	warnings := safety.TopicUpdate(cmd.Context(), a, f.Target, topic, configs)
-	if err := command.RefuseLoss(warnings); err != nil && !force {
+	if err := command.RefuseLoss(warnings); err != nil && !confirm.Yes {
 		return err
 	}
-	warnings.Without(safety.Unreadable, safety.Unread, safety.LastValues).Notify(a) // --force has accepted these
+	warnings = warnings.Without(safety.Unreadable, safety.Unread, safety.LastValues) // --force has accepted these
+	ctx := cmd.Context()
+	if !dryRun {
+		if ctx, warnings, err = confirm.Approve(cmd, warnings); err != nil {
+			return err
+		}
+	}
+	warnings.Notify(a)
 	for _, cfg := range configs {
 		cfg.TopicFilterType = cmp.Or(cfg.TopicFilterType, protocol.SingleTag)
 	}
-	brokers, done, err := command.UpdateAt(cmd.Context(), a, configs, dryRun, func() ([]admin.Broker, error) { return topicadmin.UpdateTopic(cmd.Context(), a, f.Target, configs) })
+	brokers, done, err := command.UpdateAt(ctx, a, configs, dryRun, func() ([]admin.Broker, error) {
+		return topicadmin.UpdateTopic(ctx, a, f.Target, configs)
+	})
 	for _, b := range brokers {
 		errs = append(errs, command.ReportDone(cmd, f.Output.Value, done, topic, []admin.Broker{b}, ": "+texts[b.Name]))
 	}

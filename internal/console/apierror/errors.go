@@ -68,7 +68,7 @@ func StatusOf(err error) int {
 		}
 	}
 	switch {
-	case errors.Is(err, protocol.ErrResendRunning):
+	case errors.Is(err, protocol.ErrResendRunning), errors.Is(err, protocol.ErrWouldLose):
 		return http.StatusConflict
 	case errors.Is(err, admin.ErrUnknownName):
 		return http.StatusNotFound

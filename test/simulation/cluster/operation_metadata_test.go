@@ -10,6 +10,7 @@ import (
 	"strconv"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
@@ -38,10 +39,10 @@ func (w *world) set(name, value string, command func() error, read func() ([]str
 	w.establish(name, value, read)
 }
 
-// setBrokers is 'goddard config set'.
+// setBrokers is 'goddard config set --force'.
 func (w *world) setBrokers(key, value string) {
 	w.set(key, value, w.heeding("one by one", func() error {
-		return errOf(clusteradmin.SetBrokerSettings(w.ctx, w.admin(), everywhere, true, map[string]string{key: value}))
+		return errOf(clusteradmin.SetBrokerSettings(admin.Force(w.ctx, true), w.admin(), everywhere, true, map[string]string{key: value}))
 	}), w.settingValues(key))
 }
 
@@ -86,7 +87,7 @@ func (w *world) setRetention(t *topic, hours string) {
 		for _, c := range configs {
 			c.Attributes = map[string]string{"+reserve.time": hours}
 		}
-		return errOf(topicadmin.UpdateTopic(w.ctx, w.admin(), everywhere, configs))
+		return errOf(topicadmin.UpdateTopic(admin.Force(w.ctx, true), w.admin(), everywhere, configs))
 	}, w.topicValues(t.name, func(c *protocol.TopicConfig) string { return c.Attributes["reserve.time"] }))
 }
 

@@ -68,7 +68,7 @@ func (w *world) shorten(r protocol.PlacedReplica) {
 	set := func(hours, when string) {
 		values := map[string]string{"fileReservedTime": hours, "deleteWhen": when}
 		w.do("set fileReservedTime="+hours+" at "+r.Addr, func() error {
-			return errOf(clusteradmin.SetBrokerSettings(w.ctx, w.admin(), admin.Target{Broker: r.Addr}, true, values))
+			return errOf(clusteradmin.SetBrokerSettings(admin.Force(w.ctx, true), w.admin(), admin.Target{Broker: r.Addr}, true, values))
 		})
 	}
 	set("0", time.Now().Format("15"))

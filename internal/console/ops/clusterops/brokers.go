@@ -266,6 +266,7 @@ type settingChange struct {
 	Key    string `json:"key" need:"true" doc:"name of the setting"`
 	Value  string `json:"value" doc:"new value of the setting; default: the empty text"`
 	All    bool   `json:"all" doc:"true changes the setting at all brokers of the cluster; default: only at this broker"`
+	api.Forcing
 }
 
 func ChangeSetting(ctx context.Context, c *api.Call, in *settingChange) (*api.DoneWarned, error) {
@@ -280,7 +281,10 @@ func ChangeSetting(ctx context.Context, c *api.Call, in *settingChange) (*api.Do
 		target.Broker = ""
 	}
 	warnings, _ := safety.Settings(ctx, c.Admin, target, values) // the change itself reports brokers that fail
-	changes, err := clusteradmin.SetBrokerSettings(ctx, c.Admin, target, true, values)
+	if err := c.RefuseLoss(c.Warn(warnings), in.Forcing); err != nil {
+		return nil, err
+	}
+	changes, err := clusteradmin.SetBrokerSettings(admin.Force(ctx, in.Force), c.Admin, target, true, values)
 	old := map[string]string{}
 	for _, ch := range changes {
 		old[ch.Server] = config.Shown(in.Key, ch.Old[in.Key])

@@ -326,6 +326,7 @@ type topicChange struct {
 	Permission int32  `json:"permission" doc:"new access to the topic: 2 is write only, 4 is read only, and 6 is read and write; default: unchanged"`
 	Retention  string `json:"retention" doc:"new retention time in whole hours, such as 36h or 7d, or the word default to remove the topic's own time; default: unchanged"`
 	dedupChange
+	api.Forcing
 }
 
 // ChangeTopic changes the settings that are given and differ. Queues are added in steps, so that no group misses a message.
@@ -336,6 +337,9 @@ func ChangeTopic(ctx context.Context, c *api.Call, in *topicChange) (*api.DoneWa
 	}
 	warnings, err := in.plan(ctx, c, configs)
 	if err != nil {
+		return nil, err
+	}
+	if err := c.RefuseLoss(*warnings, in.Forcing); err != nil {
 		return nil, err
 	}
 	windows := map[string]protocol.Dedup{} // those that change, by broker
@@ -411,7 +415,7 @@ func ChangeTopic(ctx context.Context, c *api.Call, in *topicChange) (*api.DoneWa
 			changed = append(changed, c.Say("the retention time at %s", broker))
 		}
 	}
-	if _, err := topicadmin.UpdateTopic(ctx, c.Admin, c.Target, updates); err != nil {
+	if _, err := topicadmin.UpdateTopic(admin.Force(ctx, in.Force), c.Admin, c.Target, updates); err != nil {
 		return nil, failed(err)
 	}
 	if len(changed) == 0 {

@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package safety
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/attr"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// The kinds of the warnings that count what a lower limit removes.
+const (
+	Loss    Kind = "loss"    // the brokers make the change
+	Refused Kind = "refused" // the brokers make the change only if it is forced, see admin.Force
+)
+
+// Costs is what the masters of a target have answered about a change, see protocol.AssessChange. Java brokers and release
+// 1.2 do not answer, and nor does any broker without the right to read its settings. Guarded is true only if all masters
+// have answered so.
+type Costs struct {
+	protocol.Assessment
+	refused bool
+}
+
+// Assess asks the masters of a target what a change would cost. It reports no error, because the brokers check the change
+// again when they get it.
+func Assess(ctx context.Context, a *admin.Conn, t admin.Target, change *protocol.ProposedChange) *Costs {
+	masters, _ := a.Masters(ctx, t)
+	masters = slices.DeleteFunc(masters, func(b admin.Broker) bool { return b.Addr == "" })
+	body := javajson.Marshal(change, javajson.Standard)
+	answers, _ := admin.Each("assess the change", masters, func(b admin.Broker) (*protocol.Assessment, error) {
+		resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.AssessChange, Body: body})
+		if err != nil {
+			return nil, err
+		}
+		return admin.Read[protocol.Assessment](resp, "the assessment")
+	})
+	c := new(Costs)
+	c.Guarded = len(answers) > 0
+	for _, one := range answers {
+		c.Guarded = c.Guarded && one != nil && one.Guarded
+		if one != nil {
+			c.Add(one)
+			c.refused = c.refused || (one.Guarded && one.Loses())
+		}
+	}
+	return c
+}
+
+// With returns known together with the warnings of the brokers. known has those that this package finds by itself, also
+// for brokers that do not answer.
+func (c *Costs) With(known Warnings) Warnings {
+	if c.Guarded && !c.refused { // the brokers keep removed queues until they are consumed
+		known = known.Without(Unread)
+	}
+	all := append(c.losses(), known...)
+	for _, l := range c.Lowered {
+		switch {
+		case l.Limit == protocol.LimitTransactions:
+			all = append(all, Warning{Transactions, say("all regular checks of an undecided transaction together take only %s", l.To)})
+		case l.Limit == protocol.LimitLite:
+			all = append(all, Warning{LiteExpiry, say("topic %s: a lite topic is deleted after %s without a new message, whether or not it was consumed", l.Topic, l.To)})
+		case l.Limit == protocol.LimitTime && all.First(Retention) == nil:
+			all = append(all, Warning{Retention, say("brokers delete messages that are older than %s, whether or not they were consumed", l.To)})
+		}
+	}
+	return all
+}
+
+// losses returns a warning for each of the groups that lose the most.
+func (c *Costs) losses() (all Warnings) {
+	kind := Loss
+	if c.refused {
+		kind = Refused
+	}
+	groups, others := c.WorstGroups()
+	for _, group := range groups {
+		all = append(all, Warning{kind, say("group %s loses %s", group, unreadMessages(c.Unread[group]))})
+	}
+	if others > 0 {
+		all = append(all, Warning{kind, say("further groups that lose unread messages: %d", others)})
+	}
+	if c.Transactions > 0 {
+		all = append(all, Warning{kind, say("undecided transactions that are given up: %d", c.Transactions)})
+	}
+	return all
+}
+
+// Refusal returns an error if a broker would refuse the change unless it is forced. A tool that stops here keeps the other
+// brokers from making the change alone.
+func (all Warnings) Refusal() error {
+	var texts []string
+	for _, w := range all {
+		if w.Kind == Refused {
+			texts = append(texts, w.String())
+		}
+	}
+	if len(texts) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w: %s", protocol.ErrWouldLose, strings.Join(texts, ", "))
+}
+
+// TopicCosts returns the Costs of new settings for topics. It asks only if a change can lower a limit. Both maps have the
+// Configs of each topic by its name. settings are broker settings that change at the same time.
+func TopicCosts(
+	ctx context.Context, a *admin.Conn, t admin.Target, before, changed map[string]Configs, settings map[string]string,
+) *Costs {
+	change := &protocol.ProposedChange{Settings: withoutSecrets(settings)}
+	for _, topic := range admin.SortedKeys(changed) {
+		for broker, cfg := range changed[topic] {
+			if !mayLower(before[topic][broker], cfg) {
+				continue
+			}
+			proposed := protocol.ProposeTopic(cfg, true)
+			if broker != "" {
+				proposed.Brokers = []string{broker}
+			}
+			change.Topics = append(change.Topics, proposed)
+		}
+	}
+	if len(change.Topics) == 0 && len(change.Settings) == 0 {
+		return new(Costs)
+	}
+	return Assess(ctx, a, t, change)
+}
+
+// mayLower reports whether the new settings of a topic are worth an assessment. old is nil for a new topic.
+func mayLower(old, next *protocol.TopicConfig) bool {
+	if old == nil {
+		return next.Attributes[attr.LiteExpiration] != ""
+	}
+	return next.ReadQueueNums < old.ReadQueueNums || !maps.Equal(old.Attributes, next.Attributes)
+}
+
+func withoutSecrets(settings map[string]string) map[string]string {
+	open := maps.Clone(settings)
+	maps.DeleteFunc(open, func(key, value string) bool { return config.HasSecret(config.KV{Key: key, Value: value}) })
+	return open
+}
