@@ -75,6 +75,7 @@ func (c *NamedCluster) tlsOptions() (tlsconfig.Client, error) {
 func (c *Connection) Use(named NamedCluster) error {
 	c.NameServers, c.Credentials, c.KeyFile = named.NameServers, named.Credentials(), named.ClusterKeyFile
 	c.variables = named.variables
+	c.otherUser = c.Credentials.AccessKey != named.AccessKey
 	options, err := named.tlsOptions()
 	if err == nil {
 		c.TLSOptions = options

@@ -4,11 +4,9 @@
 package command
 
 import (
-	"cmp"
 	"crypto/tls"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"time"
 
@@ -17,7 +15,6 @@ import (
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/environ"
 	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
@@ -37,10 +34,7 @@ type Connection struct {
 	TLS         *tls.Config      // nil: plain
 	ErrOut      func() io.Writer // for notifications; nil: none
 
-	// ActsAsUser is set by commands that do their work with Option, which never uses the cluster key.
-	ActsAsUser bool
-	warned     bool // warnOfOverriddenUser has printed its warning
-
+	otherUser bool     // the environment names a user who is not the one of the context
 	attempt   *Attempt // nil unless AddTo was called
 	variables variables
 }
@@ -76,23 +70,40 @@ func (c *Connection) AddTo(cmd *cobra.Command) {
 // Admin returns an Admin for the cluster. 0 is the default timeout. Commands that change a broker group need the key of
 // the cluster.
 func (c *Connection) Admin(timeout time.Duration) (*admin.Conn, error) {
+	keyFile, err := c.chooseKeyFile(timeout)
+	if err != nil {
+		return nil, err
+	}
+	cfg := admin.Config{Timeout: timeout, Credentials: c.Credentials}
+	if c.ErrOut != nil {
+		cfg.Notice = c.notify
+	}
+	return c.connect(keyFile, c.attempt, cfg)
+}
+
+// connect completes cfg, and returns a connection that uses the cluster key in a file, which may be "". Its first
+// request begins the work of the attempt, which may be nil.
+func (c *Connection) connect(keyFile string, attempt *Attempt, cfg admin.Config) (*admin.Conn, error) {
 	// If the key is refused, the command continues without it, but never in plain text instead of TLS.
-	keyFile := cmp.Or(c.variables.get(config.EnvName("cluster-key-file")), c.KeyFile)
 	key, err := clusterkey.Open(clusterkey.Config{File: keyFile, Optional: c.TLS == nil, Dialer: c.Env.Network})
 	if err != nil {
 		c.attempt.beginWork()
 		return nil, err
 	}
-	cfg := admin.Config{NameServers: c.NameServers, Timeout: timeout, Credentials: c.Credentials, Dial: key.Dial}
+	cfg.NameServers = c.NameServers
+	cfg.Dial = key.Dial
 	if c.TLS != nil && !key.Shared() {
 		cfg.Dial = tlsconfig.DialerOver(c.Env.Dial, c.TLS)
 	}
-	cfg.Dial = c.attempt.beginOnDial(cfg.Dial)
-	if c.ErrOut != nil {
-		cfg.Notice = func(text string) { _, _ = fmt.Fprintln(c.ErrOut(), "goddard: "+text) }
-	}
-	c.warnOfOverriddenUser()
+	cfg.Dial = attempt.beginOnDial(cfg.Dial)
 	return admin.New(cfg)
+}
+
+// notify tells the user something that is no error.
+func (c *Connection) notify(text string) {
+	if c.ErrOut != nil {
+		_, _ = fmt.Fprintln(c.ErrOut(), "goddard: "+text)
+	}
 }
 
 // AdminAsUser is like Admin, but never uses the cluster key. So the connection has the same rights as Option.
@@ -101,19 +112,6 @@ func (c *Connection) AdminAsUser() (*admin.Conn, error) {
 	user.KeyFile = ""
 	user.variables.ignored = true
 	return user.Admin(0)
-}
-
-// warnOfOverriddenUser warns once if the environment names a user, but the context's cluster key takes precedence.
-func (c *Connection) warnOfOverriddenUser() {
-	user := c.variables.get(AccessKeyVariable)
-	keyFromContext := c.KeyFile != "" && os.Getenv(config.EnvName("cluster-key-file")) == ""
-	if user == "" || !keyFromContext || c.ActsAsUser || c.warned || c.ErrOut == nil {
-		return
-	}
-	c.warned = true
-	_, _ = fmt.Fprintf(c.ErrOut(), "goddard: warning: the cluster key of the context has all rights, and overrides "+
-		"the user %q in %s: to act as that user, add -n or use a context without a cluster key\n",
-		user, AccessKeyVariable)
 }
 
 // Option returns the option for clients that connect to the cluster.

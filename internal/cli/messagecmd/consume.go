@@ -70,7 +70,6 @@ func NewConsume() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args[0]) },
 	}
 	f.Connection.AddTo(cmd)
-	f.ActsAsUser = true
 	flags := cmd.Flags()
 	flags.SortFlags = false
 	flags.StringVar(&f.from, "from", "", fromUsage+" (default: beginning; with --follow latest)")

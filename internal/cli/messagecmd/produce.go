@@ -78,7 +78,6 @@ func NewProduce() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args[0], args[1:]) },
 	}
 	f.Connection.AddTo(cmd)
-	f.ActsAsUser = true
 	flags := cmd.Flags()
 	flags.SortFlags = false
 	flags.StringVarP(&f.file, "file", "f", "", "read messages from this file, one per line; - is standard input")
@@ -98,7 +97,7 @@ func NewProduce() *cobra.Command {
 	flags.BoolVar(&f.noWait, "no-wait", false, "request a response before the message is on disk and on replicas")
 	flags.StringVar(&f.group, "group", "", "producer group (default DEFAULT_PRODUCER)")
 	flags.DurationVar(&f.timeout, "timeout", 3*time.Second, "maximum time to send a message, including retries")
-	flags.BoolVarP(&f.quiet, "quiet", "q", false, "print only errors")
+	flags.BoolVarP(&f.quiet, "quiet", "q", false, "print only errors, and the messages that are not safe yet")
 	f.output.AddTo(cmd, "text", "json")
 	return cmd
 }
@@ -353,6 +352,10 @@ func (f *produceFlags) report(ctx context.Context, out io.Writer, r client.SendR
 	status := "SEND_OK"
 	if errors.Is(err, client.ErrNotDurable) { // the message is stored and will be delivered
 		status, err = protocol.ResponseName(int32(client.CodeOf(err))), nil
+	}
+	if f.quiet && status != "SEND_OK" {
+		_, _ = fmt.Fprintf(f.ErrOut(), "goddard: message %s is not safe yet (%s): %s has it, but has not confirmed that it is "+
+			"on disk and on the replicas. Send it again if it must not be lost\n", r.ID, status, r.Queue.Broker)
 	}
 	if err != nil || f.quiet {
 		return err
