@@ -350,6 +350,15 @@ groups:
           summary: "A replica of {{ $labels.node_id }} is not connected, or does not have all messages"
           runbook_url: https://github.com/goddard-mq/goddard/blob/main/docs/operate/alerts.md#servers
 
+      - alert: GoddardTransactionsGivenUp
+        expr: increase(goddard_broker_transactions_total{outcome="undecided"}[10m]) > 0
+        keep_firing_for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "Broker {{ $labels.node_id }} gave up transactions that no producer had decided"
+          description: "goddard transaction list --given-up shows them, and goddard transaction resume asks the producers again."
+          runbook_url: https://github.com/goddard-mq/goddard/blob/main/docs/operate/alerts.md#messages
+
       - alert: GoddardPendingTransactions
         expr: sum by (job, namespace, cluster, node_id) (rocketmq_half_messages) > 10000
         for: 15m

@@ -146,6 +146,18 @@ tests:
           - {labels: '{alertname="GoddardReplicaBehind", alertstate="firing", severity="warning", cluster="C", node_id="elected"}', value: 200}
           - {labels: '{alertname="GoddardReplicaBehind", alertstate="firing", severity="warning", cluster="C", node_id="configured"}', value: 200}
 
+  - name: a transaction is given up, and others are committed
+    interval: 1m
+    input_series:
+      - {series: 'goddard_broker_transactions_total{node_id="g", outcome="undecided"}', values: 0x5 1x40}
+      - {series: 'goddard_broker_transactions_total{node_id="g", outcome="committed"}', values: 0+9x45}
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 7m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="GoddardTransactionsGivenUp", alertstate="firing", severity="critical", node_id="g", outcome="undecided"}', value: 1}
+      - {expr: ALERTS, eval_time: 40m, exp_samples: []}
+
   - name: the first loss and the first dead letter fire, and a missed scrape later does not
     interval: 1m
     input_series:

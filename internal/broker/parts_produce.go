@@ -52,6 +52,7 @@ func sendSettings(c *Config) produce.Settings {
 		Accept:             id.Accept,
 		Capacity:           c.Pools.SendCapacity,
 		BusyAfter:          c.Send.BusyAfter,
+		AllowNoWait:        c.Send.AllowNoWait,
 		RejectTransactions: c.Transactions.Reject,
 		MaxTransactions:    c.Transactions.MaxOpen,
 		TransactionTimeout: c.Transactions.Timeout,

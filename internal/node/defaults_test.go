@@ -18,6 +18,7 @@ var ownKeys = map[string]string{
 	"mappedPort":                "a restart must not bind a forwarded port",
 
 	"dedupMaxIds":                      "the memory of deduplication windows must have a limit",
+	"allowSendWithoutWait":             "some clients send WAIT=false unasked",
 	"maxOpenTransactions":              "one producer could begin transactions without end",
 	"autoCreateTopicLimit":             "one client could create topics without end",
 	"autoCreateSubscriptionGroupLimit": "one client could create groups without end",

@@ -123,6 +123,8 @@ type SendConfig struct {
 	DelayStats   bool          `rmq:"enableScheduleMessageStats"`           // count delayed messages when they are delivered
 	DetailStats  bool          `rmq:"enableDetailStat,restart"`             // count pull latencies and delayed messages per queue
 	DedupIDs     int           `rmq:"dedupMaxIds,min=1"`                    // in the deduplication windows of all topics together. Goddard's own key
+	// AllowNoWait lets the property WAIT=false of RocketMQ's clients take effect.
+	AllowNoWait bool `rmq:"allowSendWithoutWait"`
 }
 
 // TransactionConfig holds the settings of transactions.
@@ -130,7 +132,7 @@ type TransactionConfig struct {
 	Reject        bool          `rmq:"rejectTransactionMessage"`
 	Timeout       time.Duration `rmq:"transactionTimeOut,ms,min=0"`         // age from which producers are asked for the outcome
 	CheckInterval time.Duration `rmq:"transactionCheckInterval,ms,min=100"` // between two checks
-	CheckMax      int32         `rmq:"transactionCheckMax,min=1"`           // number of checks after which the broker gives up
+	CheckMax      int32         `rmq:"transactionCheckMax,min=0"`           // number of checks after which the broker gives up; 0: no limit
 	MaxOpen       int           `rmq:"maxOpenTransactions,min=1"`
 }
 

@@ -65,7 +65,7 @@ func DefaultConfig() Config {
 			LockLife: group.LockLife,
 			Check:    CheckConfig(groupcheck.DefaultLimits),
 		},
-		Send:         SendConfig{StoreReplies: true, BusyAfter: time.Second, DelayLevels: delay.DefaultLevels, DelayStats: true, DetailStats: true, DedupIDs: 4_000_000},
+		Send:         SendConfig{StoreReplies: true, BusyAfter: time.Second, DelayLevels: delay.DefaultLevels, DelayStats: true, DetailStats: true, DedupIDs: 4_000_000, AllowNoWait: true},
 		Transactions: TransactionConfig{Timeout: 6 * time.Second, CheckInterval: 30 * time.Second, CheckMax: 15, MaxOpen: 500_000},
 		Timer: TimerConfig{
 			Enable: true, MaxDelay: 3 * 24 * time.Hour, Precision: 1000, FileBytes: timer.DefaultFileBytes, RollWindow: 2 * 24 * 3600,

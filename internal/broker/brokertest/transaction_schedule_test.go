@@ -4,6 +4,7 @@
 package brokertest
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -49,4 +50,43 @@ func TestTransactionIsCheckedWhenDue(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestChecksWithoutLimit(t *testing.T) { virtual.Test(t, testChecksWithoutLimit) }
+
+func testChecksWithoutLimit(t *testing.T) {
+	r := start(t, func(c *broker.Config) {
+		c.Transactions.CheckMax = 0
+		c.Transactions.CheckInterval = time.Second
+		c.Transactions.Timeout = 0
+	})
+	topic, group := r.topic(), name("P")
+	r.sendHalf(topic, group, "x", "")
+	checksAfter := func(d time.Duration) int32 {
+		t.Helper()
+		r.producer(name("p"), group) // It sends no further heartbeat, and stays a member for two minutes.
+		time.Sleep(d)
+		list := r.transactionsOf(topic)
+		if len(list) != 1 {
+			t.Fatalf("pending: %+v", list)
+		}
+		return list[0].Checks
+	}
+	if got := checksAfter(15 * time.Second); got < 13 {
+		t.Errorf("%d checks in the first 15 intervals", got)
+	}
+	checksAfter(110 * time.Second)
+	late := checksAfter(110 * time.Second)
+	if got := checksAfter(61*time.Second) - late; got < 3 || got > 4 {
+		t.Errorf("%d late checks in 61 intervals, want one in 20 intervals", got)
+	}
+
+	const event = "undecided transactions were given up"
+	if strings.Contains(r.log.String(), event) {
+		t.Error("an event before the message has expired")
+	}
+	r.set(func(c *broker.Config) { c.Store.Retention.Reserved = 0 })
+	r.until("the expired transaction is given up", func() bool {
+		return len(r.transactionsOf(topic)) == 0 && strings.Contains(r.log.String(), event)
+	})
 }

@@ -58,7 +58,6 @@ func (h *Sender) prepareBatch(s *sending, t *topic.Config) error {
 		if len(m.Body) > limit {
 			return h.illegal(s.cfg)
 		}
-		m.NoWait = p.noWait
 		return s.writeProperties()
 	}
 	// As in RocketMQ, an oversized batch gets the response code SYSTEM_ERROR here, although an oversized inner batch
@@ -73,7 +72,6 @@ func (h *Sender) prepareBatch(s *sending, t *topic.Config) error {
 	case err != nil:
 		return &protocol.Error{Code: protocol.MessageIllegal, Remark: err.Error()}
 	}
-	m.NoWait = p.noWait
 	s.uniqueID = append(s.uniqueID[:0], p.unique...)
 	return nil
 }

@@ -11,6 +11,8 @@
 // system topic, where it waits. This applies to messages with a delay level or a delivery time, and to the half
 // messages of transactions.
 //
+// A message that an application has received, and sends on, is a new message (received.go).
+//
 // There are two ways to store a message. Sender.Start does not wait for the write, and the store reports the result
 // through a callback. Sender.Send blocks until the result is known.
 //

@@ -55,6 +55,7 @@ func (h *Sender) StartMerged(req *MergedRequest, reply MergedReply) error {
 	}
 	single := Request{Origin: req.Origin}
 	single.Inline = true
+	single.OwnClient = true // No other client merges sends.
 	single.ProducerGroup = req.ProducerGroup
 	single.Topic = req.Topic
 	single.QueueID = protocol.AnyQueue

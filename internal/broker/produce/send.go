@@ -143,7 +143,8 @@ func (h *Sender) build(s *sending, t *topic.Config) error {
 		Body:           s.req.Body,
 		Batch:          s.req.Batch,
 	}
-	s.sent.read(s.req.Properties, &s.all)
+	s.readProperties()
+	s.message.NoWait = s.skipsWait()
 	if s.req.Batch {
 		return h.prepareBatch(s, t)
 	}

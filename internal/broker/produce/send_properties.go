@@ -29,6 +29,7 @@ type sentProperties struct {
 	priority    []byte // _SYS_MSG_PRIORITY_
 	origin      []byte // RETRY_TOPIC
 	lmqs        []byte // INNER_MULTI_DISPATCH: names of LMQs, separated by commas
+	receipt     receipt
 }
 
 // read parses text, and adds each property to all.
@@ -36,6 +37,7 @@ func (p *sentProperties) read(text []byte, all *message.PropertyMap) {
 	*p = sentProperties{}
 	message.EachProperty(text, func(name, value []byte) bool {
 		p.set(name, value)
+		p.receipt.note(name, value)
 		all.Put(name, value)
 		return true
 	})

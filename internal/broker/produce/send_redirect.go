@@ -43,15 +43,6 @@ func (h *Sender) redirect(s *sending, t *topic.Config) error {
 	if err != nil {
 		return protocol.Errorf(protocol.SystemError, "delay level %.64q is not a number", p.delay)
 	}
-	// A consumer sends a failed message to a retry topic, gets the response, and then commits an offset past that
-	// message. If the retry were lost, the message would be lost too. So a send to a retry topic always waits for the
-	// disk and the slaves, even if it has the property WAIT=false.
-	//
-	// Such a send can have WAIT=false by accident:
-	//  1. A consumer asks for a retry with CONSUMER_SEND_MSG_BACK. As in RocketMQ, that retry has WAIT=false.
-	//  2. The consumer receives the retry, and fails again.
-	//  3. This time it uses an ordinary send to the retry topic, and copies all properties, including WAIT=false.
-	s.message.NoWait = p.noWait && !s.topic.IsRetry()
 	s.message.Retry = s.topic.IsRetry()
 	s.half = p.transaction && !(s.req.ReconsumeTimes > 0 && level > 0)
 	if s.half {

@@ -31,6 +31,8 @@ type Settings struct {
 
 	Capacity  int           // the most appends that may wait for the store
 	BusyAfter time.Duration // sends are refused while a write to the log has taken longer than this
+	// AllowNoWait lets the property WAIT=false of RocketMQ's clients take effect.
+	AllowNoWait bool
 
 	RejectTransactions bool
 	MaxTransactions    int
@@ -98,6 +100,8 @@ type Origin struct {
 	Addr    netip.AddrPort // the address of the client, which becomes the born host of its messages
 	Version int32          // the protocol version of the client, see protocol.CurrentVersion
 	Arrived time.Time
+	// OwnClient is true for Goddard's Go client and commands.
+	OwnClient bool
 	// Inline means that the calling goroutine must not block. A request that would block fails with ErrWouldBlock. The
 	// caller must also call Store.Commit itself, which it can do once for many requests.
 	Inline bool

@@ -23,15 +23,16 @@ type sending struct {
 	sender *Sender
 	cfg    *Settings
 
-	req     Request        // its byte slices point into the buffer of the request
-	topic   *topic.Config  // the topic to which the client sent the message
-	sent    sentProperties // the properties that the client sent
-	level   int            // the delay level, or 0 for no delay
-	half    bool           // true for the half message of a transaction
-	dead    bool           // true if the message goes to a dead-letter topic
-	due     int64          // the delivery time of a timed message in Unix milliseconds, otherwise 0
-	queueID int32          // the queue that the client requested, or that the broker chose
-	message store.Message
+	req      Request        // its byte slices point into the buffer of the request
+	topic    *topic.Config  // the topic to which the client sent the message
+	sent     sentProperties // the properties that the client sent
+	received bool           // true if the client has received the message, or one of the batch, from a broker
+	level    int            // the delay level, or 0 for no delay
+	half     bool           // true for the half message of a transaction
+	dead     bool           // true if the message goes to a dead-letter topic
+	due      int64          // the delivery time of a timed message in Unix milliseconds, otherwise 0
+	queueID  int32          // the queue that the client requested, or that the broker chose
+	message  store.Message
 
 	all        message.PropertyMap // the properties to store; they point into the buffer of the request
 	properties []byte              // the encoded form of the field all

@@ -11,8 +11,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// timed reports whether a message asks for delivery at a certain time. A copy of a timed message that was already
-// delivered, such as a retry, still has the timer properties. It must not wait again, so the result is false for it.
+// timed reports whether a message asks for delivery at a certain time. The retry of a timed message that was already
+// delivered still has the timer properties. It must not wait again, so the result is false for it.
 func (p *sentProperties) timed() bool {
 	return !p.wasTimed && (p.delaySec != nil || p.delayMs != nil || p.deliverMs != nil)
 }
@@ -27,6 +27,12 @@ func (p *sentProperties) deliverAt(now int64) (int64, error) {
 	case p.delayMs != nil:
 		text, unit = p.delayMs, 1
 	}
+	return dueTime(text, unit, now)
+}
+
+// dueTime converts a delay that begins now to a time in Unix milliseconds. The unit is in milliseconds. If it is 0,
+// the text is already such a time.
+func dueTime(text []byte, unit, now int64) (int64, error) {
 	n, err := strconv.ParseInt(string(text), 10, 64)
 	if err != nil || unit == 0 {
 		return n, err

@@ -13,6 +13,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/multisend"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -81,6 +82,9 @@ func newSendFrame(c *ProduceConfig, conn int) (*sendFrame, error) {
 	if c.Batch > 1 {
 		cmd.Code = protocol.SendBatchMessage
 		h.Properties = message.AppendProperty(nil, message.PropWait, strconv.FormatBool(!c.NoWait))
+	}
+	if c.NoWait {
+		cmd.Flag |= multisend.FlagAsk // Brokers may ignore WAIT=false from other clients than Goddard's.
 	}
 	var err error
 	if f.b, err = remoting.AppendFrame(nil, cmd); err != nil {

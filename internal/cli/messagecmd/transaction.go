@@ -24,9 +24,9 @@ func NewTransaction() *cobra.Command {
 		Short: "List, show, commit, roll back and resume transactions",
 		Long: "A transaction is pending until its producer commits it or rolls it back. Consumers receive the\n" +
 			"message only after a commit. If the producer does neither, the broker asks the producers of the same\n" +
-			"group for the outcome, every 30 seconds, up to 15 times (broker settings transactionCheckInterval\n" +
-			"and transactionCheckMax). After that, it gives the transaction up and stores the message in the\n" +
-			"topic TRANS_CHECK_MAX_TIME_TOPIC.",
+			"group for the outcome, every 30 seconds at first (broker setting transactionCheckInterval). When the\n" +
+			"message expires, or after transactionCheckMax checks, the broker gives the transaction up and stores\n" +
+			"the message in the topic TRANS_CHECK_MAX_TIME_TOPIC.",
 	}
 	cmd.AddCommand(newTransactionList(), newTransactionShow(), newTransactionEnd(true), newTransactionEnd(false),
 		newTransactionResume())

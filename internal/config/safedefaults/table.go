@@ -19,6 +19,18 @@ var Table = []Entry{
 	// Copies of acknowledged messages.
 
 	// Sends and transactions.
+	{
+		Key:           "allowSendWithoutWait",
+		Value:         "false",
+		Risk:          "Messages with WAIT=false, such as all those of rocketmq-spring up to 2.2.1, are acknowledged before they are safe.",
+		RiskInChinese: "带有 WAIT=false 的消息（例如 rocketmq-spring 2.2.1 及更早版本发送的所有消息）在安全保存之前就会被确认。",
+	},
+	{
+		Key:           "transactionCheckMax",
+		Value:         "0",
+		Risk:          "A committed transaction is not delivered if its producer cannot tell the outcome during 15 checks.",
+		RiskInChinese: "如果生产者在 15 次回查中都无法给出结果，已提交的事务也不会被投递。",
+	},
 
 	// Retention.
 	{

@@ -43,7 +43,7 @@ func (m *Manager) due(ctx context.Context, s *Settings, sweep bool) (groups []*g
 		return now-since >= wait.Milliseconds() || (sweep && since > now)
 	}
 	isDue := func(d due) bool {
-		return d.about != nil && passed(d.storeTime, d.about.immunity) && passed(d.lastCheck, s.Interval)
+		return d.about != nil && passed(d.storeTime, d.about.immunity) && passed(d.lastCheck, s.pauseAfter(d.checks))
 	}
 	var all []due
 	m.pending.each(func(h *half) {
@@ -59,7 +59,7 @@ func (m *Manager) due(ctx context.Context, s *Settings, sweep bool) (groups []*g
 		if ctx.Err() != nil {
 			break
 		}
-		exhausted := d.checks >= s.Max && d.checks-m.javaChecks(&r, d.physicalOffset) >= s.Max
+		exhausted := s.Max > 0 && d.checks >= s.Max && d.checks-m.javaChecks(&r, d.physicalOffset) >= s.Max
 		expired := sweep && d.storeTime >= 0 && aged-d.storeTime > s.Reserved.Milliseconds()
 		if exhausted {
 			if sweep && passed(d.lastCheck, s.Interval) { // The producer has had time to answer the last check.

@@ -8,8 +8,10 @@ import (
 	"errors"
 	"strconv"
 	"sync"
+	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/broker/deferred/redelivery"
+	"github.com/goddard-mq/goddard/internal/observe/events"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -19,6 +21,7 @@ import (
 type ends struct {
 	manager *Manager
 	waiting sync.WaitGroup
+	stored  atomic.Int64 // the number of ends that are in the log
 }
 
 // append ends a transaction with these messages, of which the last one is the op message. It does not wait.
@@ -42,6 +45,9 @@ type endWaiter struct {
 
 // Appended ends the transaction, if that is stored (store.Waiter).
 func (w *endWaiter) Appended(a *store.Appended) {
+	if a.Status.Stored() {
+		w.ends.stored.Add(1)
+	}
 	if a.Unconfirmed() {
 		w.ends.manager.Unconfirmed(w.queueOffset)
 		return
@@ -99,7 +105,10 @@ func (m *Manager) giveUp(ctx context.Context, list []due) {
 		return
 	}
 	e, limit := ends{manager: m}, m.cfg.Settings().PropertyLimit
-	defer e.wait()
+	defer func() {
+		e.wait()
+		m.reportGivenUp(e.stored.Load())
+	}()
 	var r record
 	for _, d := range list {
 		if ctx.Err() != nil {
@@ -125,6 +134,14 @@ func (m *Manager) giveUp(ctx context.Context, list []due) {
 				"remedy", "its message is in "+protocol.TopicTransCheckMax+"; see 'goddard transaction resume'")
 			e.append(d.queueOffset, []store.Message{half.undecided(d.checks, limit), op})
 		}
+	}
+}
+
+// reportGivenUp records one event for all transactions that a sweep has given up.
+func (m *Manager) reportGivenUp(count int64) {
+	if count > 0 {
+		m.cfg.Logger.Warn("undecided transactions were given up", events.Deletion.Attr(), "transactions", count,
+			"remedy", "see 'goddard transaction list --given-up' and 'goddard transaction resume'")
 	}
 }
 

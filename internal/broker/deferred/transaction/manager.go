@@ -32,7 +32,7 @@ type Offsets interface {
 type Settings struct {
 	Timeout  time.Duration // age from which a transaction is checked
 	Interval time.Duration // between two checks
-	Max      int32         // number of checks after which a transaction is given up
+	Max      int32         // number of checks after which a transaction is given up; 0: no limit
 	Reserved time.Duration // age at which it is given up even if no producer could be asked
 	// PropertyLimit is the number of bytes of properties that the store accepts.
 	PropertyLimit int

@@ -4,7 +4,7 @@
 package transaction
 
 // This file decides when the manager looks for transactions that are due. A transaction is first due when both
-// Settings.Timeout and its immunity time have passed, and again Settings.Interval after each check. It stays due until
+// Settings.Timeout and its immunity time have passed, and again Settings.pauseAfter each check. It stays due until
 // a producer can be asked.
 
 import (
@@ -24,7 +24,21 @@ const (
 	// scanRest is how many times longer than a scan the following pause is at least. This limits the processor time
 	// for a large backlog.
 	scanRest = 20
+	// quickChecks is the number of checks that are Settings.Interval apart, even if there is no limit on checks.
+	quickChecks = 15
+	// longestPause limits the time between two later checks, as a multiple of Settings.Interval.
+	longestPause = 20
 )
+
+// pauseAfter returns the time until the next check of a transaction that has had a number of checks. Without a limit on
+// checks, each pause after the first quickChecks is one interval longer than the one before.
+func (s *Settings) pauseAfter(checks int32) time.Duration {
+	if s.Max > 0 || checks < quickChecks {
+		return s.Interval
+	}
+	intervals := min(checks-quickChecks, longestPause-2) + 2
+	return max(s.Interval*time.Duration(intervals), s.Interval) // The product overflows for an absurd interval.
+}
 
 // runChecks checks transactions when they are due, until ctx ends. The first sweep comes after a whole interval, so
 // that producers can connect before a transaction is given up.

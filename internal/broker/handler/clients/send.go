@@ -24,6 +24,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/multisend"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -73,6 +74,7 @@ func (h *SendHandler) serve(x *remoting.Exchange, inline bool) (*remoting.Comman
 func decodeSend(req *produce.Request, x *remoting.Exchange, inline bool) error {
 	cmd := &x.Request
 	req.Origin = originOf(x, inline)
+	req.OwnClient = cmd.Flag&multisend.FlagAsk != 0
 	req.Body = cmd.Body
 	req.Oneway = cmd.IsOneway()
 	if cmd.Code == protocol.SendMessage || cmd.Code == protocol.SendReplyMessage {
