@@ -11,7 +11,7 @@
 //   - source.go finds the broker groups of the source, and copies its users and settings.
 //   - requests.go serves the requests for the mirror's status and for a cut-over. A cut-over is the planned move of the
 //     clients to the mirror, and the promotion is one of its steps.
-//   - promotion.go promotes a broker group. As part of this, it chooses the group's first master.
+//   - promotion.go promotes a broker group. best_copy.go chooses the group's first master.
 //   - return.go handles a server that has served clients before, and now starts as a mirror. It decides whether to
 //     empty the server's data directory, keep it, or refuse to start.
 package mirrorsite

@@ -4,7 +4,6 @@
 package mirrorsite
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -136,17 +135,13 @@ func (p *promotion) chooseFirstMaster(ctx context.Context) (finished, error) {
 	if len(candidates) == 0 {
 		return finished{}, fmt.Errorf("no server of the mirror can lead %s: %w", p.request.Group, errors.Join(errs...))
 	}
-	// Prefer the servers that have copied the source's topics, consumer groups and offsets (HasTables), and among them
-	// take the one with the longest log. If no server has copied these, take the longest log of all.
-	rank := map[bool]int{true: 1}
-	first := slices.MaxFunc(candidates, func(a, b finished) int {
-		return cmp.Or(
-			rank[a.HasTables]-rank[b.HasTables],
-			cmp.Compare(a.LogEnd, b.LogEnd),
-			len(b.Lacks)-len(a.Lacks),
-			rank[a.Server == self]-rank[b.Server == self],
-		)
-	})
+	first := bestCopy(candidates, self)
+	for _, other := range candidates {
+		if first.lacksOldMessagesOf(other) {
+			p.site.deps.Logger.Warn("the first master lacks old messages of a replica that lacks newer data: "+
+				"keep the data of that replica", "group", p.request.Group, "master", first.Addr, "replica", other.Addr)
+		}
+	}
 	// The best master is the local server, because clients may already be connected to it: before the promotion, the
 	// mirror's routes point to the leader of the controllers, which is where this code runs.
 	//
@@ -157,7 +152,7 @@ func (p *promotion) chooseFirstMaster(ctx context.Context) (finished, error) {
 		again, cancel := context.WithTimeout(ctx, slowServerWait)
 		defer cancel()
 		own, err := askMirror[finished](again, p.client, p.controller.Info().Addr, protocol.FinishMirror, p.request)
-		if err == nil {
+		if err == nil && !own.lacksOldMessagesOf(first) {
 			// The local server now has every message and consumer offset: it has finished copying the source cluster,
 			// which accepts no new ones.
 			//

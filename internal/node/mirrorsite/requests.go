@@ -147,6 +147,9 @@ var errNoMirrorBroker = errors.New("the broker of the mirror has not started yet
 type finished struct {
 	protocol.MirrorGroup
 	Server string `json:"server"` // see protocol.MirrorDecision.First
+	// LogBegin and NeededFrom are as in protocol.Holdings. Servers of earlier releases send neither.
+	LogBegin   int64 `json:"logBegin"`
+	NeededFrom int64 `json:"neededFrom"`
 }
 
 func (s *Site) finishMirror(ctx context.Context, c *controller.Controller, h protocol.LeadMirrorHeader) (any, error) {
@@ -159,7 +162,9 @@ func (s *Site) finishMirror(ctx context.Context, c *controller.Controller, h pro
 				return nil, fmt.Errorf("copy the rest of %s: %w", h.Group, err)
 			}
 		}
-		return finished{b.MirrorStatus(), strconv.FormatUint(c.ID(), 36)}, nil
+		f := finished{MirrorGroup: b.MirrorStatus(), Server: strconv.FormatUint(c.ID(), 36)}
+		f.LogBegin, f.NeededFrom = b.Mirror().OldMessages()
+		return f, nil
 	}
 	return nil, errNoMirrorBroker
 }

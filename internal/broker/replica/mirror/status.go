@@ -81,6 +81,13 @@ func (f *Follower) SourceAddr() string { return f.current().SourceAddr }
 // HasTables reports whether the first copy is complete.
 func (f *Follower) HasTables() bool { return f.current().HasTables }
 
+// OldMessages returns the offset at which the log begins, and the offset below which all its messages are expired or
+// tiered.
+func (f *Follower) OldMessages() (begin, neededFrom int64) {
+	extent := f.m.Store.Extent()
+	return extent.Begin, extent.NeededFrom
+}
+
 // Status returns the state of the copy, without the fields that describe the broker.
 func (f *Follower) Status() protocol.MirrorGroup {
 	p, standing := f.current(), f.Standing()
