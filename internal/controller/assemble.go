@@ -161,6 +161,7 @@ func assemble(cfg Config, s *storage) *Controller {
 		elections:   c.elections,
 		upgrades:    c.upgrades,
 		placer:      c.placer,
+		copies:      &copyNotes{log: log, view: v, proposer: c.proposer, pending: map[string]bool{}},
 	})
 	return c
 }

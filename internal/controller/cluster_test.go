@@ -387,7 +387,8 @@ func TestClusterElectsAndSwitches(t *testing.T) {
 	if code, now := alter(first, 1, 1, 1); code != 0 || now.Epoch != 2 || len(now.Members) != 3 {
 		t.Errorf("in-sync set of all brokers: code %d, set %v", code, now)
 	}
-	if code, now := alter(first, 1, 1, 1); code != protocol.ControllerFencedSyncStateSetEpoch || now.Epoch != 2 {
+	eventually(t, "the group needs two copies", func() bool { _, now := alter(first, 1, 1, 1); return now.TwoCopies })
+	if code, now := alter(first, 1, 1, 1); code != protocol.ControllerFencedSyncStateSetEpoch || now.Epoch != 3 {
 		t.Errorf("the same request again: code %d, set %v", code, now)
 	}
 

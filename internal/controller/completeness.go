@@ -7,10 +7,11 @@ package controller
 // planned step makes a less complete replica the master, or deletes the last copy of a message.
 //
 // The comparison uses heartbeats, so it only decides which events the leader proposes. It never affects how an event is
-// applied.
+// applied. A stopped broker sends no heartbeats to a controller that has restarted, so Replica.Keeps stands in for them.
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -35,13 +36,47 @@ func (s missingData) lasts() bool { return s == lacksLog || s == lacksTier }
 
 func (s missingData) at(r *Replica) string { return fmt.Sprintf("broker %d (%s) %s", r.ID, r.Addr, s) }
 
-// missingAt returns what r lacks of the data that other has last reported. Brokers of releases that report no
-// holdings lack nothing, because a rolling upgrade has to switch masters.
+// heldData is the data of a replica that the other replicas should have, too.
+type heldData struct {
+	protocol.Holdings
+	logEnd   int64
+	isMaster bool
+}
+
+// heldBy returns what r has last reported, without the messages that an operator has given up.
+func (l *Liveness) heldBy(now time.Time, g *Group, r *Replica) heldData {
+	c := l.contactOf(now, g, r)
+	held := heldData{Holdings: c.Holdings, logEnd: c.LogEnd, isMaster: r.ID == g.Master}
+	held.NeededFrom = max(held.NeededFrom, c.waived)
+	if r.Keeps != nil && !(held.Surveyed && l.Alive(now, g, r)) {
+		return held.assumeFrom(*r.Keeps)
+	}
+	return held
+}
+
+// assumeFrom returns the data of a broker without a current report, whose log is needed from an offset on.
+func (held heldData) assumeFrom(offset int64) heldData {
+	if !held.Reported {
+		held.logEnd = math.MaxInt64
+	}
+	held.Reported = true
+	held.Surveyed = true
+	held.NeededFrom = max(held.NeededFrom, offset)
+	return held
+}
+
+// missingAt returns what r lacks of the data of other.
 func (l *Liveness) missingAt(now time.Time, g *Group, r, other *Replica) missingData {
-	own, theirs := l.contactOf(now, g, r), l.contactOf(now, g, other)
-	a, b := &own.Holdings, &theirs.Holdings
+	return l.missingOf(now, g, r, l.heldBy(now, g, other))
+}
+
+// missingOf returns what r lacks of the data b. Brokers of releases that report no holdings lack nothing, because a
+// rolling upgrade has to switch masters.
+func (l *Liveness) missingOf(now time.Time, g *Group, r *Replica, b heldData) missingData {
+	own := l.contactOf(now, g, r)
+	a := &own.Holdings
 	// A log that ends before the other one begins is outdated as a whole.
-	shorter := a.LogBegin > max(b.NeededFrom, theirs.waived) && a.LogBegin <= theirs.LogEnd
+	shorter := a.LogBegin > b.NeededFrom && a.LogBegin <= b.logEnd
 	if r.ID == g.Master && a.BeginIntended {
 		shorter = false // The settings and limits of the master decide what the group keeps.
 	}
@@ -56,7 +91,7 @@ func (l *Liveness) missingAt(now time.Time, g *Group, r, other *Replica) missing
 		return lacksReport
 	case a.TierReads < b.TierReads:
 		return lacksTier
-	case a.LacksTables && !b.LacksTables && other.ID == g.Master:
+	case a.LacksTables && !b.LacksTables && b.isMaster:
 		return lacksTables
 	}
 	return lacksNothing
@@ -83,7 +118,8 @@ func (l *Liveness) stillHolds(now time.Time, g *Group, r *Replica, s missingData
 	if r.ID == g.Master || l.Alive(now, g, r) {
 		return true
 	}
-	return s == lacksLog && l.contactOf(now, g, r).lastCopy && g.successorOf(r) == nil
+	marked := l.contactOf(now, g, r).lastCopy || r.Keeps != nil
+	return (s == lacksLog || s == lacksReport) && marked && g.successorOf(r) == nil
 }
 
 // compareHoldings returns a negative number if a is the more complete replica, and a positive number if b is. A replica
@@ -101,11 +137,17 @@ func (l *Liveness) compareHoldings(now time.Time, g *Group, a, b *Replica) (orde
 // hasLastCopy reports whether each other in-sync replica lacks something that r has. The brokers in leaving do not
 // count. The result is false if no such replica exists: State.remove refuses that case.
 func (l *Liveness) hasLastCopy(now time.Time, g *Group, r *Replica, leaving ...int64) (last bool) {
+	held := l.heldBy(now, g, r)
+	forgotten := l.isForgotten(now, g, r)
+	if forgotten {
+		held = held.assumeFrom(0)
+	}
 	for _, other := range g.Replicas {
 		if other == r || !g.IsInSync(other.ID) || other.Suspect != "" || slices.Contains(leaving, other.ID) {
 			continue
 		}
-		if s := l.missingAt(now, g, other, r); s == lacksNothing || !l.stillHolds(now, g, r, s) {
+		s := l.missingOf(now, g, other, held)
+		if s == lacksNothing || !(forgotten || l.stillHolds(now, g, r, s)) {
 			return false
 		}
 		last = true
@@ -113,14 +155,37 @@ func (l *Liveness) hasLastCopy(now time.Time, g *Group, r *Replica, leaving ...i
 	return last
 }
 
+// isForgotten reports whether this controller cannot know what r has. That happens before an upgrade is finished, when
+// the controller has restarted since r last ran. Any old message may then be at r.
+func (l *Liveness) isForgotten(now time.Time, g *Group, r *Replica) bool {
+	return !l.storesKeeps && l.contactOf(now, g, r).assumed && r.Registration > 0 && g.successorOf(r) == nil
+}
+
+// keptFrom returns the value that Replica.Keeps should have. keeps is false if the field should be nil.
+func (l *Liveness) keptFrom(now time.Time, g *Group, r *Replica) (from int64, keeps bool) {
+	c := l.contactOf(now, g, r)
+	keeps = c.lastCopy
+	if r.Keeps != nil && !keeps {
+		// Only a comparison of current reports shows that the others have the messages again, or that they have expired.
+		keeps = !l.Alive(now, g, r) || !c.Holdings.Surveyed || l.isLackedInSync(now, g, r, lacksReport) ||
+			l.isLackedInSync(now, g, r, lacksLog)
+	}
+	return l.heldBy(now, g, r).NeededFrom, keeps
+}
+
+// isLackedInSync reports whether the comparison of some in-sync replica with r has the result s.
+func (l *Liveness) isLackedInSync(now time.Time, g *Group, r *Replica, s missingData) bool {
+	return slices.ContainsFunc(g.Replicas, func(other *Replica) bool {
+		return g.IsInSync(other.ID) && l.missingAt(now, g, other, r) == s
+	})
+}
+
 // noteLastCopies marks the running replicas that have old messages which another in-sync replica lacks. Such a replica
 // may turn out to have the last copy after it has stopped.
 func (l *Liveness) noteLastCopies(now time.Time, g *Group) {
 	for _, r := range g.Replicas {
 		if l.Alive(now, g, r) {
-			l.contactOf(now, g, r).lastCopy = slices.ContainsFunc(g.Replicas, func(other *Replica) bool {
-				return g.IsInSync(other.ID) && l.missingAt(now, g, other, r) == lacksLog
-			})
+			l.contactOf(now, g, r).lastCopy = l.isLackedInSync(now, g, r, lacksLog)
 		}
 	}
 }
@@ -146,9 +211,13 @@ func (v *view) checkRemoval(now time.Time, e *Remove) error {
 	}
 	for _, id := range e.IDs {
 		if r := g.Replica(id); r != nil && id != g.Master && v.live.hasLastCopy(now, g, r, e.IDs...) {
+			verb := "has"
+			if v.live.isForgotten(now, g, r) {
+				verb = "may have"
+			}
 			return protocol.Errorf(protocol.ControllerInvalidCleanBrokerMetadata,
-				"broker %d (%s) has the last copy of some messages of group %s. Let it run, or give them up with "+
-					"'goddard cluster elect %[3]s --id %d --accept-loss queues'", id, r.Addr, g.Name, g.Master)
+				"broker %d (%s) %s the last copy of some messages of group %s. Let it run, or give them up with "+
+					"'goddard cluster elect %[4]s --id %d --accept-loss queues'", id, r.Addr, verb, g.Name, g.Master)
 		}
 	}
 	return nil

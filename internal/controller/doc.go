@@ -50,6 +50,7 @@
 //	heartbeats      answers heartbeats, and extends leases (a master's time-limited right to acknowledge messages)
 //	queries         describes the cluster to tools
 //	elections       elects masters
+//	copyNotes       stores which groups need two copies, and which brokers have the last copy of old messages
 //	healthGuard     regularly checks which servers work much worse than the others
 //	upgrades        allows a newer version of the data format when an upgrade is finished
 //	placer          places broker groups on servers
@@ -74,6 +75,7 @@
 //   - Why are the brokers of another cluster refused? See forwarder.ofThisCluster.
 //   - When is a request to change an in-sync set outdated? See State.alter.
 //   - When may a master continue without its followers? See two_copies.go.
+//   - When must such a master refuse messages? See Liveness.affordsTwoCopies.
 //
 // Elections and placement:
 //

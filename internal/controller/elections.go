@@ -188,5 +188,6 @@ func syncStateSetWith(g *Group, registrations map[int64]int64) []byte {
 		Members:       append([]int64{}, g.InSync...),
 		Epoch:         g.SetEpoch,
 		Registrations: registrations,
+		TwoCopies:     g.TwoCopies,
 	}, javajson.Standard)
 }

@@ -16,6 +16,7 @@ type Event struct {
 	Metadata *ChangeMetadata `json:"metadata,omitempty"`
 	Mirror   *MirroredGroup  `json:"mirror,omitempty"`
 	Upgrade  *FinishUpgrade  `json:"upgrade,omitempty"`
+	Copies   *NoteCopies     `json:"copies,omitempty"`
 }
 
 // Result is the outcome of an event. Group and Replica are the group and the broker that the event concerns, or nil if
@@ -52,6 +53,8 @@ func (s *State) Apply(e Event) (r Result) {
 		r.Err = s.layout(e.Layout)
 	case e.Release != nil:
 		r.Group, r.Err = s.release(e.Release)
+	case e.Copies != nil:
+		r.Group, r.Err = s.noteCopies(e.Copies)
 	}
 	return r
 }

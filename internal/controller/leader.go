@@ -25,6 +25,7 @@ type driver struct {
 	elections   *elections
 	upgrades    *upgrades
 	placer      *placer
+	copies      *copyNotes
 }
 
 // leads implements observer.
@@ -72,6 +73,7 @@ func (d *driver) tick(now time.Time) {
 	}
 	if trust := d.health.checkLead(now); trust {
 		d.elections.checkMasters(now)
+		d.copies.check(now)
 	}
 	d.membership.storeAddress(now)
 	d.upgrades.beginMetadata(now)

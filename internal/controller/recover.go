@@ -101,6 +101,7 @@ func (s *storage) recover(runs func(addr, self string) bool) (*State, error) {
 	// find out where their logs differ.
 	for _, g := range state.Groups {
 		g.MaxEpoch = max(g.MaxEpoch, g.Epoch) + minEpochGap + rand.Int32N(maxEpochGap-minEpochGap)
+		g.TwoCopies = false // The other replicas may be lost for good.
 	}
 	data, err := json.Marshal(state)
 	if err != nil {

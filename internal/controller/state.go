@@ -114,6 +114,9 @@ type Group struct {
 	// The group's first election waits until a broker has registered from each listed server. Otherwise an empty broker
 	// could register first and become the master, and these messages could be lost.
 	Holders []string `json:"holders,omitempty"`
+	// TwoCopies is true if a master with minInSyncReplicas=0 needs a second in-sync replica to accept messages. See
+	// Liveness.affordsTwoCopies.
+	TwoCopies bool `json:"twoCopies,omitempty"`
 }
 
 // Replica is one broker of a group.
@@ -148,6 +151,9 @@ type Replica struct {
 	//  2. The broker loses that message, but continues as the master of epoch 5.
 	//  3. It writes another message at offset 100. The two logs now differ, although epoch and offset are the same.
 	Since int32 `json:"since"`
+	// Keeps is set if an in-sync replica lacked old messages of this broker when the broker last ran. It is the offset
+	// in the log at which the broker's unexpired messages begin. The value is replaced, and never modified.
+	Keeps *int64 `json:"keeps,omitempty"`
 }
 
 // Node is a server of the cluster.
@@ -675,6 +681,7 @@ func (s *State) elect(e *Elect) (*Group, error) {
 	g.clearSuspects()
 	if e.Lossy {
 		g.Replica(e.Master).Suspect = ""
+		g.TwoCopies = false // The other replicas may be lost for good.
 	}
 	return g, nil
 }

@@ -16,6 +16,9 @@ type SyncStateSet struct {
 	// the request if a member has registered again since, because it may have lost data. In responses to heartbeats of a master,
 	// it contains those of all brokers of the group that can become members. Goddard.
 	Registrations map[int64]int64 `json:"registrations,omitempty,quoted"`
+	// TwoCopies is true if the group is large enough to keep two replicas in sync while any one server is stopped. The
+	// controllers send it, and increase Epoch when it changes. Goddard.
+	TwoCopies bool `json:"twoCopies,omitempty"`
 }
 
 // MasterInfo is a part of the responses to 904, 1002, 1003 and 1004, and the header of NOTIFY_BROKER_ROLE_CHANGED (1008), a
