@@ -53,6 +53,8 @@ func sendSettings(c *Config) produce.Settings {
 		Capacity:           c.Pools.SendCapacity,
 		BusyAfter:          c.Send.BusyAfter,
 		AllowNoWait:        c.Send.AllowNoWait,
+		FailUnsynced:       c.Send.FailUnconfirmed,
+		FailUncopied:       c.Send.FailUnconfirmed && c.Replication.Controller && c.Replication.AllAck,
 		RejectTransactions: c.Transactions.Reject,
 		MaxTransactions:    c.Transactions.MaxOpen,
 		TransactionTimeout: c.Transactions.Timeout,

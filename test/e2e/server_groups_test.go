@@ -92,7 +92,7 @@ func testServersWithSeveralGroups(t *testing.T) {
 	killed.startReady()
 	eventually(t, "all brokers are in sync again", func() bool { _, inSync := c.masters(killed, groups...); return inSync == 9 })
 	for _, name := range groups {
-		want := map[bool]string{true: "minInSyncReplicas  2", false: "minInSyncReplicas  1"}[name == "broker-b"]
+		want := map[bool]string{true: "minInSyncReplicas  2", false: "minInSyncReplicas  0"}[name == "broker-b"]
 		r := run(t, "", "config", "get", "minInSyncReplicas", "-b", killed.address(name), "-n", killed.nameServer)
 		if r.code != 0 || !strings.Contains(r.out, want) {
 			t.Errorf("settings of %s after a restart: %s%s, want %s", name, r.out, r.err, want)

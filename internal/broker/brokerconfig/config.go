@@ -125,6 +125,8 @@ type SendConfig struct {
 	DedupIDs     int           `rmq:"dedupMaxIds,min=1"`                    // in the deduplication windows of all topics together. Goddard's own key
 	// AllowNoWait lets the property WAIT=false of RocketMQ's clients take effect.
 	AllowNoWait bool `rmq:"allowSendWithoutWait"`
+	// FailUnconfirmed answers with an error where RocketMQ answers with the statuses 10, 11 and 12. Goddard's own key.
+	FailUnconfirmed bool `rmq:"failUnconfirmedSends"`
 }
 
 // TransactionConfig holds the settings of transactions.

@@ -23,7 +23,8 @@ func TestSafeDefaultsCanBeAdoptedAndReverted(t *testing.T) {
 		if got, _ := config.Get(live.Load(), e.Key); got != e.Value {
 			t.Errorf("%s is %q, want %q without a restart", e.Key, got, e.Value)
 		}
-		if scope := config.ScopeOf(e.Key); scope != config.Behavior && scope != config.Allowance {
+		scope := config.ScopeOf(e.Key)
+		if scope != config.Behavior && scope != config.Allowance && e.Key != "minInSyncReplicas" {
 			t.Errorf("%s has the scope %q, so replicas do not inherit it", e.Key, scope)
 		}
 		if !strings.HasSuffix(e.Risk, ".") || !strings.HasSuffix(e.RiskInChinese, "。") {

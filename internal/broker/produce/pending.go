@@ -95,13 +95,17 @@ func (p *Pending) Finish(a *store.Appended, r *Result) {
 		r.Code = protocol.SystemError
 		r.Remark = a.Status.String() + ": " + a.Err.Error()
 	}
+	unconfirmed := stored && p.failUnconfirmed(a.Status, r)
+	if unconfirmed {
+		stored = false
+	}
 	r.Header = protocol.SendResponse{
 		MessageID: r.Header.MessageID[:0],
 		Region:    p.cfg.RegionID,
 		TraceOn:   p.cfg.TraceOn,
 		Refused:   !stored,
 	}
-	r.Header.MaybeStored = a.Unconfirmed() || a.Undecided() || h.d.Role.Deposed(a.Err)
+	r.Header.MaybeStored = unconfirmed || a.Unconfirmed() || a.Undecided() || h.d.Role.Deposed(a.Err)
 	if stored && !p.oneway {
 		r.Header.MessageID = appendIDs(r.Header.MessageID, h.d.StoreHost, a)
 		r.Header.TransactionID = p.uniqueID

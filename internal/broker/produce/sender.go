@@ -34,6 +34,12 @@ type Settings struct {
 	// AllowNoWait lets the property WAIT=false of RocketMQ's clients take effect.
 	AllowNoWait bool
 
+	// FailUnsynced turns the status FLUSH_DISK_TIMEOUT into an error.
+	FailUnsynced bool
+	// FailUncopied turns the statuses FLUSH_SLAVE_TIMEOUT and SLAVE_NOT_AVAILABLE into errors. It must be false if the
+	// broker goes on accepting messages while slaves are missing, because each retry would then store another copy.
+	FailUncopied bool
+
 	RejectTransactions bool
 	MaxTransactions    int
 	TransactionTimeout time.Duration

@@ -13,10 +13,23 @@ type Entry struct {
 	RiskInChinese string
 }
 
-// Table lists the safe defaults. Each is a setting of the broker that belongs to the data (see config.OfData), and that
-// takes effect without a restart.
+// Table lists the safe defaults. Each is a setting of the broker that takes effect without a restart. All but
+// minInSyncReplicas belong to the data (see config.OfData). Its default follows the marker like the others, but a value
+// that a user gives is not inherited, because a mirror or a restored server may have fewer replicas.
 var Table = []Entry{
 	// Copies of acknowledged messages.
+	{
+		Key:           "minInSyncReplicas",
+		Value:         "0",
+		Risk:          "A master that has lost its replicas acknowledges messages that are on only one disk.",
+		RiskInChinese: "失去所有副本的 Master 仍会确认只保存在一块磁盘上的消息。",
+	},
+	{
+		Key:           "failUnconfirmedSends",
+		Value:         "true",
+		Risk:          "Java producers get no exception for a message that is not yet on disk or at the replicas.",
+		RiskInChinese: "消息尚未刷盘或尚未复制到副本时，Java 生产者不会收到异常。",
+	},
 
 	// Sends and transactions.
 	{

@@ -58,9 +58,12 @@ func configureMirror(s *server, c *node.Config) {
 }
 
 // startMirror starts a second site, with one server or three.
-func startMirror(w *world, rng *rand.Rand) {
+func startMirror(w *world, rng *rand.Rand) { startMirrorOf(w, pick(rng, []int{1, 3, 3})) }
+
+// startMirrorOf starts a second site with a number of servers.
+func startMirrorOf(w *world, servers int) {
 	var join []string
-	for i := range pick(rng, []int{1, 3, 3}) {
+	for i := range servers {
 		s := &server{w: w, Machine: w.network.NewMachine(fmt.Sprint("127.77.2.", i+1)), source: w.nameServers()}
 		w.standby, join = append(w.standby, s), append(join, s.addr())
 	}

@@ -6,12 +6,17 @@
 package cluster
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin/maystop"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 func TestOnlyCompleteReplicaBecomesTheMasterAgain(t *testing.T) {
@@ -63,6 +68,32 @@ func TestStoppingMasterWaitsForSlowSlaves(t *testing.T) {
 		w.awaitHealth()
 		if all, err := w.readTopic(w.ctx, "burst"); len(all) != count {
 			w.failf("%d of %d messages are left (error: %v)", len(all), count, err)
+		}
+	})
+}
+
+func TestLastCopyIsKnownAfterAllServersRestart(t *testing.T) {
+	scenario(t, "one-group,short-replica", func(w *world) {
+		for _, r := range w.followersOfFirstGroup() {
+			w.shorten(r)
+		}
+		w.stopClients()
+		complete := w.serverIn("master")
+		complete.kill()
+		w.sleep(5 * time.Second)
+		others := slices.DeleteFunc(w.servers(), func(s *server) bool { return s == complete })
+		for _, s := range others {
+			s.kill()
+		}
+		for _, s := range others {
+			s.start()
+		}
+		w.sleep(10 * time.Second)
+		req := &remoting.Command{Code: protocol.ControllerRemoveServer, Header: header.Of(&protocol.RemoveServerRequest{Addr: complete.addr()})}
+		resp, err := w.admin().CallUntilDone(w.ctx, others[0].addr(), req)
+		w.must(err)
+		if !strings.Contains(resp.Remark, "has the last copy") {
+			w.failf("the removal gets code %d: %s", resp.Code, resp.Remark)
 		}
 	})
 }

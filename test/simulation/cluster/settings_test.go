@@ -16,6 +16,7 @@ import (
 var _ = register(
 	feature{name: "async-flush", share: 0.25},
 	feature{name: "mixed-settings", share: 0.4, settings: map[string]string{"mappedFileSizeConsumeQueueExt": "8192"}},
+	feature{name: "two-copies", share: 0.3, settings: map[string]string{"minInSyncReplicas": "0", "failUnconfirmedSends": "true"}},
 	feature{name: "inherited-settings", share: 0.4, fits: func(s shape) bool { return !placed(s) }},
 )
 

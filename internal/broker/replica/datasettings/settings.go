@@ -86,6 +86,11 @@ type Settings[T any] struct {
 func Open[T any](d Deps[T]) *Settings[T] {
 	s := &Settings[T]{d: d, changed: make(chan struct{}, 1), reopen: make(chan string, 1), own: map[string]bool{}, removed: map[string]bool{}}
 	s.keys = slices.DeleteFunc(config.DataKeys(), func(key string) bool { return config.ScopeOf(key) == config.Layout })
+	for _, e := range safedefaults.Table {
+		if !config.OfData(e.Key) { // Its default follows the marker, but its value is neither saved nor inherited.
+			s.keys = append(s.keys, e.Key)
+		}
+	}
 	s.builtIn, s.values = s.valuesIn(d.Defaults), s.valuesIn(d.Config.Configured())
 	last := s.load()
 	s.openDefaults(last)
@@ -163,7 +168,7 @@ func (s *Settings[T]) load() (c content) {
 
 func (s *Settings[T]) contentLocked() content {
 	c := content{Values: maps.Clone(s.values), Own: slices.Sorted(maps.Keys(s.own)), Removed: slices.Sorted(maps.Keys(s.removed))}
-	maps.DeleteFunc(c.Values, func(key, value string) bool { return value == s.defaults[key] })
+	maps.DeleteFunc(c.Values, func(key, value string) bool { return value == s.defaults[key] || !config.OfData(key) })
 	return c
 }
 
@@ -264,7 +269,7 @@ func (s *Settings[T]) inheritedLocked(key string, master map[string]string, mirr
 		// The setting is enableLmq or enableMultiDispatch. If it is on at the master, switch it on even against this
 		// broker's own setting. The broker needs it to build its queues from the copied log.
 		return value, value == "true"
-	case !found || s.own[key]:
+	case !found || s.own[key] || !config.OfData(key):
 		return "", false
 	case slices.Contains(config.StorageLimits, key) && !mirrors && !config.Covers(key, value, s.defaults[key]) && !config.Covers(key, value, s.values[key]):
 		// The master has a low storage limit, which makes a broker delete old messages. The operator who has set it may
@@ -281,7 +286,7 @@ func (s *Settings[T]) inheritedLocked(key string, master map[string]string, mirr
 
 // Changed is called after settings of the broker have changed. It does not block.
 func (s *Settings[T]) Changed(keys []string) {
-	if slices.ContainsFunc(keys, config.OfData) {
+	if slices.ContainsFunc(keys, config.OfData) || slices.ContainsFunc(keys, safedefaults.Has) {
 		background.Notify(s.changed)
 	}
 }

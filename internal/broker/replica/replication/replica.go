@@ -21,6 +21,9 @@ type Decision struct {
 	SetEpoch int32
 	// InSync lists the ids of the brokers in the in-sync set.
 	InSync []int64
+	// TwoCopies is true if the group is large enough to require a second in-sync replica. It changes only together with
+	// SetEpoch.
+	TwoCopies bool
 }
 
 // NewerThan reports whether d was made after o.

@@ -34,10 +34,11 @@ type Config struct {
 
 	// With Controller, the controllers elect the master, whatever brokerRole and brokerId are. With AllAck, the master waits for all brokers
 	// of the in-sync set instead of Replicas. Below MinInSync members, the master included, it accepts no messages.
+	// A MinInSync of 0 depends on the size of the group, see failover.minInSyncLocked.
 	Controller        bool     `rmq:"enableControllerMode,restart,fixed"`
 	Controllers       []string `rmq:"controllerAddr"` // host:port
 	ControllerCluster string   // id of the cluster of the controllers, see protocol.ControllerClusterField; "": any
-	MinInSync         int32    `rmq:"minInSyncReplicas,min=1"`
+	MinInSync         int32    `rmq:"minInSyncReplicas,min=0"`
 	AllAck            bool     `rmq:"allAckInSyncStateSet,restart"`
 	Priority          int32    `rmq:"brokerElectionPriority"` // of brokers whose logs are equally long, the one with the lowest number is elected
 

@@ -94,7 +94,7 @@ func decisionOf(resp *remoting.Command) (d replication.Decision, masterAddr stri
 	if err != nil {
 		return d, "", err
 	}
-	d = replication.Decision{Epoch: info.MasterEpoch, SetEpoch: info.SyncStateSetEpoch, InSync: set.Members}
+	d = replication.Decision{Epoch: info.MasterEpoch, SetEpoch: info.SyncStateSetEpoch, InSync: set.Members, TwoCopies: set.TwoCopies}
 	if info.MasterID != nil {
 		d.Master = *info.MasterID
 	}
@@ -338,10 +338,18 @@ func (f *failover) requestSet(ctx context.Context, r *replication.Request) {
 	} else {
 		f.log.Info("the in-sync set has changed", "members", set.Members, "requested", r.InSync)
 	}
-	f.learn(replication.Decision{Epoch: r.Epoch, Master: f.identity.ID, SetEpoch: set.Epoch, InSync: set.Members}, f.addr())
+	f.learn(replication.Decision{
+		Epoch:     r.Epoch,
+		Master:    f.identity.ID,
+		SetEpoch:  set.Epoch,
+		InSync:    set.Members,
+		TwoCopies: set.TwoCopies,
+	}, f.addr())
 	f.mu.Lock()
 	f.replica.Answered()
 	f.mu.Unlock()
+	// If the set has become too small, the waiting senders retry at once. Refuse those retries instead of storing them.
+	f.advance(leading, leading, f.refusalOfMaster(false))
 	f.update()
 }
 

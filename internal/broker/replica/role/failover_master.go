@@ -23,15 +23,32 @@ import (
 func (f *failover) refusalOfMaster(isolated bool) *protocol.Error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	switch least := int(f.d.Config().MinInSync); {
+	switch least := f.minInSyncLocked(); {
 	case isolated:
 		return ErrIsolated
 	case f.replica.Few(least):
+		inSync := len(f.replica.Decision().InSync)
 		return protocol.Errorf(protocol.SystemError,
-			"only %d brokers of the group are in sync, minInSyncReplicas is %d", len(f.replica.Decision().InSync),
-			least)
+			"only %d brokers of the group are in sync, and a message needs %d copies (minInSyncReplicas). "+
+				"Start or reconnect the replicas that 'goddard cluster describe' shows as missing. "+
+				"To accept fewer copies, run 'goddard config set minInSyncReplicas=%[1]d'", inSync, least)
 	}
 	return nil
+}
+
+// minInSyncLocked returns the size of the in-sync set below which the master refuses messages. The setting
+// minInSyncReplicas=0 stands for two if the controllers have found the group large enough, and otherwise for one.
+func (f *failover) minInSyncLocked() int {
+	cfg := f.d.Config()
+	switch {
+	case cfg.MinInSync > 0:
+		return int(cfg.MinInSync)
+	case f.partialAcks && cfg.Replicas < 2: // The user has asked for acknowledgements after one copy.
+		return 1
+	case f.replica.Decision().TwoCopies:
+		return 2
+	}
+	return 1
 }
 
 // resignPause is the time between two attempts of an unhealthy master to resign in favour of another broker.
@@ -65,7 +82,7 @@ func (f *failover) watch(ctx context.Context) error {
 		advice, avoided := f.vitals.currentAdvice()
 		_, end := f.store.LogRange()
 		f.mu.Lock()
-		f.replica.Avoid(avoided, f.leastCopies())
+		f.replica.Avoid(avoided, f.leastCopiesLocked())
 		f.replica.Tick(f.now(), end)
 		request := f.replica.Request(f.now())
 		isolated := f.replica.Isolated(f.now())
@@ -139,7 +156,7 @@ func (f *failover) update() {
 		}
 		cfg := f.d.Config()
 		// The in-sync set may have shrunk since the messages were accepted.
-		few := f.replica.Few(f.leastCopies())
+		few := f.replica.Few(f.leastCopiesLocked())
 		if len(f.replica.Needed()) == 0 {
 			return store.Release{Few: few}
 		}
@@ -154,13 +171,12 @@ func (f *failover) update() {
 	}
 }
 
-// leastCopies returns the number of brokers that must have a message before the master answers with success.
-func (f *failover) leastCopies() int {
-	cfg := f.d.Config()
+// leastCopiesLocked returns the number of brokers that must have a message before the master answers with success.
+func (f *failover) leastCopiesLocked() int {
 	if f.partialAcks {
-		return int(max(cfg.MinInSync, cfg.Replicas))
+		return max(f.minInSyncLocked(), int(f.d.Config().Replicas))
 	}
-	return int(cfg.MinInSync)
+	return f.minInSyncLocked()
 }
 
 // copiedTo returns the offset below which messages may be acknowledged now, although some brokers of the in-sync set
@@ -171,7 +187,7 @@ func (f *failover) copiedTo() int64 {
 	if f.replica == nil || !f.replica.Leased(f.now()) {
 		return 0
 	}
-	return f.replica.CopiedTo(f.leastCopies())
+	return f.replica.CopiedTo(f.leastCopiesLocked())
 }
 
 // renew extends the lease of the master after the controllers' leader has answered a heartbeat. sent is the time at

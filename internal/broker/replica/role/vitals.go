@@ -103,7 +103,9 @@ func (f *failover) healthReport() health.Report {
 	stuck := f.store.Disk().Stuck()
 	r.Measured = true
 	r.Unwritable = f.store.Writable() != nil
-	r.MinCopies = int64(f.leastCopies())
+	f.mu.Lock()
+	r.MinCopies = int64(f.leastCopiesLocked())
+	f.mu.Unlock()
 	r.MoveAfterMillis = f.d.Config().MoveAfter.Milliseconds()
 	f.vitals.cpu.AddTo(&r, time.Now())
 	r.SyncMillis = max(r.SyncMillis, stuck.Milliseconds())
