@@ -24,6 +24,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/node"
 	"github.com/goddard-mq/goddard/internal/proxy"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -50,6 +51,7 @@ type options struct {
 	broker  func(*broker.Config)
 	timings func(*proxy.Timings)
 	node    func(*node.Config)
+	disk    vfs.FS // of the one process; nil: the usual one
 }
 
 // rig is a running endpoint with its brokers.
@@ -59,6 +61,7 @@ type rig struct {
 	cluster *testcluster.Cluster // nil: one process
 	brokers []string
 	wire    *remoting.Client
+	disk    vfs.FS // see options.disk
 	log     lockedBuffer
 	stop    func()
 }
@@ -95,7 +98,7 @@ func bothWays(t *testing.T, o options, test func(*testing.T, *rig)) {
 
 func start(t *testing.T, o options) *rig {
 	t.Helper()
-	r := &rig{t: t, wire: remoting.NewClient(nil, testport.Dialer(t), remoting.DefaultConfig())}
+	r := &rig{t: t, disk: o.disk, wire: remoting.NewClient(nil, testport.Dialer(t), remoting.DefaultConfig())}
 	t.Cleanup(func() { _ = r.wire.Close() })
 	timings := proxy.DefaultConfig().Timings
 	timings.MinInvisible, timings.MinPoll, timings.ErrorPause, timings.Release = time.Millisecond, 0, 0, 0
@@ -125,6 +128,9 @@ func (r *rig) run(cfg node.Config) {
 	t.Helper()
 	started, ended := make(chan node.Addresses, 1), make(chan error, 1)
 	cfg.Env = testenv.Of(t)
+	if r.disk != nil {
+		cfg.Env.Disk = r.disk
+	}
 	cfg.Logger, cfg.Started = slog.New(slog.NewTextHandler(&r.log, nil)), func(a node.Addresses) { started <- a }
 	ctx, cancel := context.WithCancel(context.Background())
 	t.Cleanup(cancel)

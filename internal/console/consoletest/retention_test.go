@@ -7,7 +7,9 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/console/api"
 )
 
@@ -42,4 +44,18 @@ func TestRetentionOfATopic(t *testing.T) {
 		t.Errorf("the change: %s", text)
 	}
 	shows(">3d<", `value="default"`, "default of the broker", `value="600"`)
+}
+
+func TestTopicPageShowsWhoHoldsTheLog(t *testing.T) {
+	t.Parallel()
+	r := startWith(t, options{broker: func(c *broker.Config) { c.Store.Retention.UnreadReserved = 14 * 24 * time.Hour }})
+	r.must("POST", "/topics", map[string]any{"name": "pay", "queues": 1}, nil)
+	r.must("POST", "/groups", map[string]any{"name": "billing"}, nil)
+	r.must("POST", "/topics/pay/messages", map[string]any{"body": "unread"}, nil)
+	r.must("PUT", "/groups/billing/offsets", map[string]any{"topic": "pay", "to": "beginning"}, nil)
+	page := r.page("/topics/pay")
+	_, holds, _ := strings.Cut(page, `id="holds"`)
+	if !strings.Contains(holds, ">billing</a>") || !strings.Contains(page, "up to 14d for unread messages") {
+		t.Errorf("the page lacks the hold:\n%s", page)
+	}
 }
