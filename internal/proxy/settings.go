@@ -6,7 +6,6 @@ package proxy
 import (
 	"cmp"
 	"context"
-	"math"
 	"slices"
 	"time"
 
@@ -108,7 +107,7 @@ func (s *service) consumerSettings(ctx context.Context, from caller, settings *p
 
 // maxAttempts returns how often a group gets a message before it becomes a dead letter.
 func maxAttempts(group *protocol.SubscriptionGroupConfig) int32 {
-	return min(max(group.RetryMaxTimes, 0), math.MaxInt32-1) + 1
+	return group.RetryLimit() + 1
 }
 
 func consumerBackoff(group *protocol.SubscriptionGroupConfig) *pb.RetryPolicy {

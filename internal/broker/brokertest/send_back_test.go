@@ -155,6 +155,9 @@ func TestDeadLettersOfSendBacks(t *testing.T) {
 		{"then the group's does", 16, 0, 99, oldVersion, 16, true},
 		{"a new client's counts alone", 16, 0, 99, protocol.CurrentVersion, 16, false},
 		{"no limit: the group's", 16, 0, nil, protocol.CurrentVersion, 16, true},
+		{"a negative limit: the group's", 0, 0, -1, protocol.CurrentVersion, 16, false},
+		{"a negative limit, and the group's is used up", 16, 0, -1, protocol.CurrentVersion, 16, true},
+		{"a group without a limit", 1000, 0, nil, protocol.CurrentVersion, -1, false},
 		{"a group without retries", 0, 0, nil, protocol.CurrentVersion, 0, true},
 		{"asked for: a negative level", 0, -1, nil, protocol.CurrentVersion, 16, true},
 	} {

@@ -160,11 +160,7 @@ func (h *Sender) target(
 	req *protocol.SendBackRequest, r *message.Record, g *group.Config, retry *topic.Config, version int32,
 ) (to redelivery.Target, topicSince int64, err error) {
 	to = redelivery.Target{StoreHost: h.d.StoreHost, Reason: message.CleanFailureReason(req.FailureReason)}
-	limit := g.RetryMaxTimes
-	if version >= protocol.V3_4_9 && req.MaxReconsumeTimes != nil {
-		limit = *req.MaxReconsumeTimes
-	}
-	if r.ReconsumeTimes >= limit || req.DelayLevel < 0 {
+	if r.ReconsumeTimes >= retryLimit(g, version, req.MaxReconsumeTimes) || req.DelayLevel < 0 {
 		dead, err := h.d.Topics.EnsureDLQ(g.GroupName)
 		if err != nil {
 			return to, 0, err
@@ -180,4 +176,13 @@ func (h *Sender) target(
 	}
 	to.Level = h.d.Levels().Clamp(to.Level)
 	return to, retry.Since, nil
+}
+
+// retryLimit returns how often a message of a group is retried. requested is the limit in the client's request, or nil.
+// A negative one means that the client has none, as the default -1 of RocketMQ's consumers does.
+func retryLimit(g *group.Config, version int32, requested *int32) int32 {
+	if version >= protocol.V3_4_9 && requested != nil && *requested >= 0 {
+		return *requested
+	}
+	return g.RetryLimit()
 }

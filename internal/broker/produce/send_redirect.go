@@ -82,10 +82,11 @@ func (h *Sender) deadLetterTopic(s *sending) (*topic.Config, error) {
 	if g == nil {
 		return nil, groupMissing(name)
 	}
-	limit := g.RetryMaxTimes
-	if s.req.Version >= protocol.V3_4_9 && s.req.HasMaxReconsumeTimes {
-		limit = s.req.MaxReconsumeTimes
+	var requested *int32
+	if s.req.HasMaxReconsumeTimes {
+		requested = &s.req.MaxReconsumeTimes
 	}
+	limit := retryLimit(g, s.req.Version, requested)
 	// The message becomes a dead letter if it has used up its retries, or if its group consumes in order. Ordered
 	// consumers do all retries in their own process, and send a message to the broker only after they have given up.
 	// The broker recognizes such a group by the queues that its members have locked.

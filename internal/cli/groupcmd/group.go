@@ -94,6 +94,9 @@ func groupText(cfg *protocol.SubscriptionGroupConfig) string {
 	if cfg.RetryMaxTimes == 1 {
 		text = "at most 1 retry"
 	}
+	if cfg.RetryMaxTimes < 0 {
+		text = "retries without end"
+	}
 	if !cfg.ConsumeEnable {
 		text += ", may not consume"
 	}

@@ -5,6 +5,7 @@ package protocol
 
 import (
 	"maps"
+	"math"
 	"slices"
 )
 
@@ -56,6 +57,15 @@ func (c *SubscriptionGroupConfig) JSONDefaults() {
 		RetryQueueNums:                 DefaultRetryQueueNums,
 		WhichBrokerWhenConsumeSlowly:   1,
 	}
+}
+
+// RetryLimit returns how often a failed message is retried before it becomes a dead letter. A negative RetryMaxTimes
+// means that there is no limit. The result is then the largest number to which the first attempt can be added.
+func (c *SubscriptionGroupConfig) RetryLimit() int32 {
+	if c.RetryMaxTimes < 0 {
+		return math.MaxInt32 - 1
+	}
+	return min(c.RetryMaxTimes, math.MaxInt32-1)
 }
 
 // Clone returns a deep copy of c.

@@ -57,7 +57,13 @@ type release struct {
 
 // run runs a test in virtual time. attributes are those of the topic orders, as KEY=VALUE.
 func run(t *testing.T, test func(r *release), attributes ...string) {
+	runFrom(t, time.Time{}, test, attributes...)
+}
+
+// runFrom is like run, but the test begins no earlier than at a given time.
+func runFrom(t *testing.T, begin time.Time, test func(r *release), attributes ...string) {
 	virtual.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(begin))
 		r := &release{T: t, client: remoting.NewClient(nil, testport.Dialer(t), remoting.DefaultConfig())}
 		c := testcluster.Start(t, testcluster.Config{Broker: func(c *broker.Config) {
 			r.root = c.Store.Root

@@ -171,7 +171,7 @@ func (e *expirer) sleep(ctx context.Context) {
 // retries returns the maximum number of retries of a message in the given consumer group.
 func (s *Service) retries(group string) int32 {
 	if g := s.d.Groups.Get(name{group: group}.base()); g != nil {
-		return g.RetryMaxTimes
+		return g.RetryLimit()
 	}
 	return protocol.DefaultRetryMaxTimes
 }

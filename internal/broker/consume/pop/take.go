@@ -66,7 +66,7 @@ func (s *Service) take(p *poll, c settings, grant permit.Grant) outcome {
 	}
 	now := s.d.Now()
 	t := &taking{Service: s, request: p.request, broker: s.d.Broker(), buffers: bufferPool.Get().(*buffers),
-		demand: demand{ordered: p.ordered, attempt: p.attempt, retries: c.group.RetryMaxTimes, popTime: now, visibleAt: now + p.invisible}}
+		demand: demand{ordered: p.ordered, attempt: p.attempt, retries: c.group.RetryLimit(), popTime: now, visibleAt: now + p.invisible}}
 	defer t.buffers.release()
 	t.result.PopTime, t.result.InvisibleTime = now, p.invisible
 	t.result.ReviveQueue = p.reviveQueue()

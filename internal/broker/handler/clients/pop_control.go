@@ -137,7 +137,7 @@ func (h PopControlHandler) Mode(x *remoting.Exchange) (*remoting.Command, error)
 		mode := &protocol.ConsumeMode{
 			Poppable: t.QueueType != topic.BatchQueue && !t.IsRetry() && !holdsWaiting(req.Topic) && g.LiteParent() == "",
 			Paused:   awaited || !g.ConsumeEnable || !protocol.CanRead(t.Perm&h.Config.Load().Identity.Perm) || !h.View.Groups.Readable([]byte(req.Group), []byte(req.Topic)),
-			Orderly:  g.ConsumeMessageOrderly, Retries: g.RetryMaxTimes, PullMembers: members,
+			Orderly:  g.ConsumeMessageOrderly, Retries: g.RetryLimit(), PullMembers: members,
 			MemberPaused: pausesProgram(g, req), DeliversToAll: g.DeliversToAll(),
 		}
 		if !mode.DeliversToAll {
