@@ -154,6 +154,7 @@ func (s *Service) view() *view {
 			s.d.Logger.Error("the stored rules of a consumer lane are ignored", "lane", row.Name, "err", err)
 			continue
 		}
+		e.Lane.Keeps = e.Keeps
 		v.entries = append(v.entries, e)
 		byBase[e.base()] = append(byBase[e.base()], &e.Lane)
 		if e.Lane.Retired {

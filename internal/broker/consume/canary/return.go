@@ -3,7 +3,7 @@
 
 package canary
 
-// An inactive lane gets no messages. The master consumes in its place, and copies each unfinished message that the
+// An inactive lane gets only the messages that it keeps. The master copies each unfinished message that the
 // lane has not reassigned (see reassign.go) to the retry topic of the base, unless the lane has to keep it (see
 // keep.go). Pull consumers read that topic, and package pop forwards its messages to POP consumers.
 //

@@ -97,6 +97,29 @@ func TestLaneKeepsWhatItsBaseWouldNotGet(t *testing.T) {
 	})
 }
 
+func TestFirstRequestOfAReturningMemberGetsWhatTheLaneKeeps(t *testing.T) {
+	for name, takes := range map[string]func(*release) string{
+		"pull": func(r *release) string {
+			records, _ := r.pull(lane, orders)
+			return bodiesOf(records)
+		},
+		"pop": func(r *release) string { return r.member(lane, "returned").pop(0) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, func(r *release) {
+				r.startLane()
+				r.joins(base, orders)
+				r.sends(orders, "c1 a1 c2")
+				r.gets(base, orders, "a1")
+				time.Sleep(fallenBack)
+				r.sends(orders, "c3")
+				r.is(takes(r), "c1 c2")
+				r.gets(base, orders, "c3")
+			})
+		})
+	}
+}
+
 func TestOldPullOfRetriesIsNoEvidence(t *testing.T) {
 	run(t, func(r *release) {
 		r.startLane("lane.fallback=1m")

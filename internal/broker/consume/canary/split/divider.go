@@ -155,7 +155,10 @@ func (s *Divider) Holds(group, topic string, queueID int32) bool {
 // stops reports whether a group gets no messages at all for now.
 func (g *gate) stops(c *protocol.SubscriptionGroupConfig, f *Family, lane *Lane) bool {
 	if lane != nil {
-		return !g.open || g.paused[f.Base] || !lane.Active() || c.LaneOf() != f.Base
+		// A member makes an inactive lane active again, but that takes a moment. Until then, the lane must not say
+		// that it has no message if it keeps some.
+		hasMessages := lane.Active() || lane.Keeps
+		return !g.open || g.paused[f.Base] || !hasMessages || c.LaneOf() != f.Base
 	}
 	if c.LaneOf() != "" { // the lane has not started, and must not get all messages as an ordinary group would
 		return true
@@ -277,6 +280,9 @@ func (f *ownerFilter) MatchRecord(r *message.Record) bool {
 	if !f.family.Gets(f.lane, f.topic, r) {
 		f.skipped = max(f.skipped, Position(r)+1)
 		return false
+	}
+	if next, ok := f.next.(store.RecordFilter); ok {
+		return next.MatchRecord(r)
 	}
 	return f.MatchProperties(r.Properties)
 }

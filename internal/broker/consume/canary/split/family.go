@@ -73,6 +73,9 @@ type Lane struct {
 	// Retired is true if the lane is deleted and has returned all messages. Its periods remain, so that a base with lag
 	// does not get the messages that the lane has handled. Its name may belong to a new group.
 	Retired bool `json:"retired,omitempty"`
+	// Keeps is true if the lane is inactive, and has messages that it cannot hand back. Package canary stores it
+	// outside this type.
+	Keeps bool `json:"-"`
 	// Exact is true if the lane's share is a set of the buckets that all lanes of the family have in common. Otherwise
 	// each lane has its own hash, and takes its share of what older lanes have left.
 	Exact bool `json:"exact,omitempty"`
