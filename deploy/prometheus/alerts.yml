@@ -263,6 +263,16 @@ groups:
           summary: "The members of group {{ $labels.consumer_group }} do not fit together: {{ $labels.kind }}"
           runbook_url: https://github.com/goddard-mq/goddard/blob/main/docs/operate/alerts.md#messages
 
+      - alert: GoddardQueueWaitsForFilter
+        expr: max by (job, namespace, cluster, consumer_group) (goddard_consumer_group_faults{kind="blocked_by_filters"}) > 0
+        for: 5m
+        keep_firing_for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "Queues of group {{ $labels.consumer_group }} wait, because its members have different filters"
+          description: "goddard group check {{ $labels.consumer_group }} names the members, and says when messages will be skipped."
+          runbook_url: https://github.com/goddard-mq/goddard/blob/main/docs/operate/alerts.md#messages
+
       - alert: GoddardLaneBlocked
         expr: max by (job, namespace, cluster, consumer_group) (goddard_consumer_group_faults{kind="blocked_lane"}) > 0
         for: 5m

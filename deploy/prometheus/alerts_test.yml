@@ -364,6 +364,22 @@ tests:
               description: "goddard group check billing names the reason and the remedy."
               runbook_url: https://github.com/goddard-mq/goddard/blob/main/docs/operate/alerts.md#messages
 
+  - name: queues that wait for a member with another filter
+    interval: 1m
+    input_series:
+      - series: goddard_consumer_group_faults{cluster="c", node_id="a", consumer_group="billing", kind="blocked_by_filters"}
+        values: 1x10
+    alert_rule_test:
+      - {eval_time: 4m, alertname: GoddardQueueWaitsForFilter, exp_alerts: []}
+      - eval_time: 6m
+        alertname: GoddardQueueWaitsForFilter
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, consumer_group: billing}
+            exp_annotations:
+              summary: "Queues of group billing wait, because its members have different filters"
+              description: "goddard group check billing names the members, and says when messages will be skipped."
+              runbook_url: https://github.com/goddard-mq/goddard/blob/main/docs/operate/alerts.md#messages
+
   - name: members that differ for longer than a deployment
     interval: 1m
     input_series:

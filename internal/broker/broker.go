@@ -310,6 +310,7 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 		RateLimited: b.rates.Limits,
 		OtherGroups: b.view.OtherGroups,
 		CheckFilter: b.newReadFilters().Check,
+		Rollouts:    b.permits.Rollouts,
 	}
 	hidden := groupcheck.NewHiddenQueues(tables, b.log)
 	b.checker = groupcheck.New(groupcheck.Config{

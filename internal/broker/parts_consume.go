@@ -20,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/newqueue"
 	"github.com/goddard-mq/goddard/internal/broker/consume/permit"
 	"github.com/goddard-mq/goddard/internal/broker/consume/readers"
+	"github.com/goddard-mq/goddard/internal/broker/consume/rollout"
 	"github.com/goddard-mq/goddard/internal/broker/consume/subgroup"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
@@ -97,7 +98,15 @@ func (b *Broker) openCanary(context.Context, *Deps) error {
 
 // createPermits creates the rules that decide what pulls and pops may get.
 func (b *Broker) createPermits(context.Context, *Deps) error {
-	b.permits = &permit.Rules{Store: b.store, Rates: b.rates, Divider: b.canary.Divider()}
+	rollouts := rollout.New(rollout.Deps{
+		Logger:  b.log,
+		Groups:  b.groups,
+		Members: b.members,
+		Timeout: func() time.Duration { return b.cfg.Load().Filter.RolloutTimeout },
+		Leads:   b.state.Leads,
+		Filter:  b.newReadFilters().ForStore,
+	})
+	b.permits = &permit.Rules{Store: b.store, Rates: b.rates, Divider: b.canary.Divider(), Rollouts: rollouts}
 	return nil
 }
 
@@ -300,6 +309,7 @@ func (b *Broker) createStarter(_ context.Context, d *Deps) error {
 		Readers:    b.peers(d).Readers,
 		Refusal:    b.refusal,
 		Groups:     b.groups,
+		Members:    b.members,
 		Local:      b.readers,
 		Broadcasts: b.broadcasts,
 		Define: func(c *group.Config) error {

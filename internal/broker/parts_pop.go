@@ -52,16 +52,7 @@ func (b *Broker) openPop(_ context.Context, d *Deps) error {
 			return pop.Broker{Cluster: c.Identity.Cluster, Name: c.Identity.Name, IP: ip, Host: b.storeHost(),
 				Readable: protocol.CanRead(c.Identity.Perm), PropertyLimit: c.Store.PropertyLimit()}
 		},
-		Filter: func(group, topic, kind, expression string) (store.Filter, error) {
-			f, err := filters.Parse(group, topic, []byte(kind), []byte(expression))
-			if err != nil {
-				return nil, err
-			}
-			if f.MatchesAll() {
-				return nil, nil
-			}
-			return &f, nil
-		},
+		Filter: filters.ForStore,
 		Copied: b.countPopCopy,
 	})
 	if err != nil {

@@ -30,6 +30,7 @@ func (b *Broker) Run(ctx context.Context) error {
 		b.stats.Run,
 		b.broadcast.Run,
 		b.checker.Run,
+		b.permits.Rollouts.Run,
 		b.lite.Run,
 		b.role.Run,
 		b.windows.Run,

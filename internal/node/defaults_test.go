@@ -48,6 +48,7 @@ var ownKeys = map[string]string{
 	"consumerGroupCheckInterval": "looks at consumer groups",
 	"unconsumedQueueTimeout":     "when a queue that nobody pulls is a fault",
 	"fallingBehindTimeout":       "when a growing lag is a fault",
+	"filterRolloutTimeout":       "how long queues wait for members with other filters",
 	"stuckConsumerTimeout":       "when a member that does not commit is one",
 
 	"popOrderLookAhead":        "order by key",

@@ -5,6 +5,7 @@ package proxy_test
 
 import (
 	"bytes"
+	"math"
 	"testing"
 	"time"
 
@@ -128,5 +129,50 @@ func TestGroupCheckReportsAnInvalidFilter(t *testing.T) {
 		eventually(t, "the fault", reported)
 		subscribe("region <> 'eu'", pb.Code_MESSAGE_NOT_FOUND)
 		eventually(t, "the end of the fault", func() bool { return !reported() })
+	})
+}
+
+func TestMessageWaitsForTheConsumerWithTheNewFilter(t *testing.T) {
+	for name, push := range map[string]bool{"simple": false, "push": true} {
+		virtual.Run(t, name, func(t *testing.T) {
+			r := start(t, options{brokers: 2, broker: func(c *broker.Config) { c.Filter.RolloutTimeout = time.Hour }})
+			r.topic("T", 1, "")
+			subscribe := func(tags string) (*client, *pb.ReceiveMessageRequest) {
+				c := r.connect()
+				settings, req := consumerOf("G", "T"), receiveOf("T", time.Hour)
+				req.AutoRenew = push
+				req.FilterExpression = &pb.FilterExpression{Type: pb.FilterType_TAG, Expression: tags}
+				settings.GetSubscription().Subscriptions[0].Expression = req.FilterExpression
+				c.settings(settings)
+				expect(t, pb.Code_MESSAGE_NOT_FOUND, c.receive(req))
+				return c, req
+			}
+			old, ofOld := subscribe("paid")
+			wider, ofWider := subscribe("paid || refunded")
+			time.Sleep(time.Second)
+			old.send(newMessage("T", "refund", tagged("refunded")))
+			for range 5 {
+				expect(t, pb.Code_MESSAGE_NOT_FOUND, old.receive(ofOld))
+			}
+			wider.take(1, ofWider)
+		})
+	}
+}
+
+func TestGroupWithANegativeRetryLimitGetsAMessageAgain(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r := start(t, options{brokers: 1})
+		r.topic("T", 1, "")
+		r.group("G", func(g *protocol.SubscriptionGroupConfig) { g.RetryMaxTimes = -1 })
+		c := r.connect()
+		if _, s := c.settings(consumerOf("G", "T")); s.BackoffPolicy.MaxAttempts != math.MaxInt32 {
+			t.Errorf("the client may make %d attempts", s.BackoffPolicy.MaxAttempts)
+		}
+		c.begin("T")
+		r.sendAt(r.brokers[0], "failing")
+		for range 3 {
+			c.take(1, receiveOf("T", 10*time.Second))
+			time.Sleep(15 * time.Second)
+		}
 	})
 }

@@ -168,6 +168,9 @@ type FilterConfig struct {
 	Bits        bool          `rmq:"enableCalcFilterBitMap"`                         // with enableConsumeQueueExt: store in the queues which filters match a message
 	BloomErrors int32         `rmq:"maxErrorRateOfBloomFilter,min=1,max=99,restart"` // false positives, in percent
 	BloomGroups int32         `rmq:"expectConsumerNumUseFilter,min=1,restart"`       // expected number of groups with a filter on the same topic
+	// RolloutTimeout is how long the queues of a group wait for members with other filters. With 0 they never wait. See
+	// package rollout. Goddard's own key.
+	RolloutTimeout time.Duration `rmq:"filterRolloutTimeout,ms,min=0"`
 }
 
 // OffsetConfig holds the settings of consumer offsets.

@@ -164,6 +164,20 @@ func TestUnequalMembers(t *testing.T) {
 	r.waitNoFault(g)
 }
 
+func TestEndOfTheWaitForOtherFiltersIsAnEvent(t *testing.T) {
+	t.Parallel()
+	r := start(t, checkAtOnce, func(c *broker.Config) { c.Filter.RolloutTimeout = time.Millisecond })
+	topic, g := r.topic(), r.group()
+	r.join(r.dial(nil), "a", g, protocol.Clustering, subscription(t, topic, "A || B", 1))
+	r.join(r.dial(nil), "b", g, protocol.Clustering, subscription(t, topic, "A", 1))
+	const event = "still have different filters"
+	r.until("the event", func() bool { return strings.Contains(r.log.String(), event) })
+	r.waitFault(g, protocol.FaultUnequalSubscriptions)
+	if n := strings.Count(r.log.String(), event); n != 1 {
+		t.Errorf("the event is logged %d times", n)
+	}
+}
+
 func TestSharedClientID(t *testing.T) {
 	t.Parallel()
 	r := start(t, checkAtOnce)

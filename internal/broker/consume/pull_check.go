@@ -231,7 +231,7 @@ func (h *Reader) subscription(p *attempt, consumers *group.Consumers) *pullRefus
 		//  1. The client's first rebalance gives its subscription a new version.
 		//  2. The client skips the heartbeat that would report this version, because it is just sending another one.
 		//  3. The next heartbeat comes 30 s later. Until then, every pull is refused.
-		p.filter = Filter{Filter: filter.All()}
+		p.filter = Filter{Filter: filter.All(), unknown: true}
 		return nil
 	case sub.SubVersion < p.req.SubVersion, anyAway && own == nil:
 		return refusePull(protocol.SubscriptionNotLatest, "the consumer's subscription not latest")

@@ -25,6 +25,7 @@ type Filter struct {
 	origins      *group.Filters // if set, a retried message is matched with the expression for the topic it was first sent to
 	faults       *filterFaults  // counts the messages that the expression cannot be evaluated on; may be nil
 	registered   *group.Filter  // set if the expression is from the heartbeats of the group
+	unknown      bool           // all messages match, because the broker lacks the client's current subscription
 }
 
 var _ store.ExtFilter = (*Filter)(nil)
@@ -104,6 +105,18 @@ func (b *Filters) Parse(group, topic string, kind, expression []byte) (Filter, *
 		return Filter{}, protocol.Errorf(protocol.SubscriptionParseFailed, "parse the consumer's subscription failed")
 	}
 	return tagFilter(sub), nil
+}
+
+// ForStore is like Parse, but returns the filter of a store.ReadRequest, which is nil if all messages match.
+func (b *Filters) ForStore(group, topic, kind, expression string) (store.Filter, error) {
+	f, err := b.Parse(group, topic, []byte(kind), []byte(expression))
+	if err != nil {
+		return nil, err
+	}
+	if f.MatchesAll() {
+		return nil, nil
+	}
+	return &f, nil
 }
 
 // Subscribed returns the filter for a subscription that a group has sent in its heartbeats. version is the oldest version of an SQL92

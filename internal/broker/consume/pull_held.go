@@ -121,6 +121,10 @@ func (h *Reader) hold(p *attempt, wantsWait bool) (ok bool, err error) {
 			// pull for new messages, because they would not change the answer.
 			held.DeadlineOnly = true
 		}
+	case p.pause > 0 && p.wasRead && p.filter.unknown && held != nil:
+		// The pull may wait at a message that its client wants (see package rollout). The next pull can get the message
+		// if a heartbeat has brought the client's filter by then.
+		return false, nil
 	case wantsWait && p.pause > 0 && longpoll.Now() < held.timeoutAt:
 		// p.pause > 0 means that the pull must not get messages yet. For example, its group has reached its rate limit,
 		// or an operator has paused the consumer. The body of this case is empty on purpose: the code after the switch

@@ -68,6 +68,9 @@ func (f *returnedFilter) subscribes(properties []byte) bool {
 	if !found || consumers == nil || len(consumers.Subscriptions) == 0 {
 		return true
 	}
+	if mismatch := d.Permits.Rollouts.Find(d.Groups.Get(f.group), string(origin)); mismatch != nil {
+		return mismatch.Wants(properties)
+	}
 	sub := consumers.Subscription(origin)
 	if sub == nil { // a group with offsets in the topic may have members that are not connected at the moment
 		return len(d.Offsets.Offsets(string(origin), f.group)) > 0

@@ -45,3 +45,8 @@ func (p *attempt) Backlog() (grouprate.Queue, int64) {
 	_, end := p.reader.d.Store.QueueRange(p.read.Topic, p.read.QueueID)
 	return grouprate.Queue{Topic: p.read.Topic, ID: p.read.QueueID}, end - p.read.Offset
 }
+
+// Subscription returns the topic of the pull, and whether its client has to filter the messages (permit.Reader).
+func (p *attempt) Subscription() (topic string, unfiltered bool) {
+	return p.topic.TopicName, p.filter.unknown
+}

@@ -30,7 +30,8 @@ broker found:
 
   all_members_paused     every connected member is paused, so the group gets no messages
   unequal_subscriptions  members subscribe to different topics, so that queues wait, or with different filters, so that
-                         messages are skipped
+                         messages wait or are skipped
+  blocked_by_filters     a queue waits at a message that only a member with another filter wants (filterRolloutTimeout)
   shared_client_id       two processes have the same client id, so that both receive all messages of their queues
   invalid_filter         an SQL92 filter has a syntax error, or such filters are off, so the group gets no messages
   blocking_message       an orderly POP, gRPC or HTTP consumer does not get past a message (stuckConsumerTimeout)

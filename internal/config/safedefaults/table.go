@@ -68,6 +68,12 @@ var Table = []Entry{
 	},
 
 	// Consumers.
+	{
+		Key:           "filterRolloutTimeout",
+		Value:         "3600000",
+		Risk:          "While a deployment changes the filter of a group, the group skips messages that only some members want.",
+		RiskInChinese: "发布过程中更改消费组的过滤条件时，消费组会跳过只有部分成员需要的消息。",
+	},
 
 	// Members of groups with deliver.to=all.
 	{

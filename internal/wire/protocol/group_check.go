@@ -45,13 +45,14 @@ const (
 	FaultAllMembersPaused     = "all_members_paused"
 	FaultHoldsLog             = "holds_log"
 	FaultInvalidFilter        = "invalid_filter"
+	FaultBlockedByFilters     = "blocked_by_filters"
 )
 
 // FaultKinds lists all kinds. Causes come before the kinds that can be their symptoms.
 var FaultKinds = [...]string{
 	FaultAllMembersPaused, FaultHiddenMessages, FaultInvalidFilter,
-	FaultUnequalSubscriptions, FaultSharedClientID, FaultBlockingMessage, FaultOffsetBeyondEnd, FaultNotOrderly,
-	FaultBlockedLane, FaultUnconsumedQueue, FaultStuckMember,
+	FaultUnequalSubscriptions, FaultBlockedByFilters, FaultSharedClientID, FaultBlockingMessage, FaultOffsetBeyondEnd,
+	FaultNotOrderly, FaultBlockedLane, FaultUnconsumedQueue, FaultStuckMember,
 	FaultFallingBehind, FaultHoldsLog,
 }
 

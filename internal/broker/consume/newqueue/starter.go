@@ -9,6 +9,8 @@
 //   - The topic is created on this broker group. Its consumers are known only to the other broker groups, so the
 //     master asks those (peers.go). Until all have answered, the topic is unsettled (unsettled.go).
 //
+// A group that has subscribed to a topic before it existed counts as an existing reader (subscribers.go).
+//
 // Without controllers, nobody has told a new broker group of lanes, broadcasting groups and lite groups. So it also
 // copies their settings from the others (definitions.go).
 //
@@ -38,6 +40,7 @@ type Deps struct {
 	Topics     *topic.Table
 	Offsets    *offset.Table
 	Groups     *group.Table
+	Members    *group.Members
 	Local      *readers.List
 	Broadcasts *broadcast.Service
 	// Alone reports whether the broker has no name server, and so no peers. It must not block.

@@ -11,7 +11,8 @@
 //  4. The consumer lanes of the group are changing (package split).
 //
 // A rule about the reader as a whole belongs in Rules.Decide. A rule about single messages belongs in Grant.Read, which
-// passes over those that belong to another lane or to the base.
+// passes over those that belong to another lane or to the base, and ends before one that only another member of the
+// group wants (package rollout).
 //
 // The callers have already checked that the topic and the group exist and may be read. They also decide how a reader
 // that is held back waits, and how it is answered.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
+	"github.com/goddard-mq/goddard/internal/broker/consume/rollout"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/store"
 )
@@ -45,6 +46,9 @@ type Grant struct {
 
 	rules *Rules
 	group *group.Config
+	// mismatch is nil unless the queues wait for members with other filters. unfiltered is from Reader.Subscription.
+	mismatch   *rollout.Mismatch
+	unfiltered bool
 }
 
 func (g Grant) holdBack(v Verdict, retryAfter time.Duration) Grant {
@@ -63,16 +67,35 @@ func (g *Grant) Recheck() (retryAfter time.Duration) {
 }
 
 // Read is store.Store.Read for a reader with the verdict Allowed. It passes over the messages that belong to another
-// lane or to the base. The caller keeps the sum of its reads within Count.
+// lane or to the base, and ends before one that only another member wants. The caller keeps the sum of its reads within
+// Count.
 //
 // If retryAfter is not 0, the result says that there is no new message, although there may be one. The reader should
 // be tried again after that time.
 func (g *Grant) Read(dst []byte, r *store.ReadRequest) (records []byte, res store.ReadResult, retryAfter time.Duration) {
-	records, res, waits := g.rules.Divider.Read(g.rules.Store, dst, g.group, r)
+	read := func() (res store.ReadResult) {
+		var waits bool
+		records, res, waits = g.rules.Divider.Read(g.rules.Store, dst, g.group, r)
+		if waits {
+			retryAfter = split.Pause
+		}
+		return res
+	}
+	if g.mismatch == nil {
+		res = read()
+		return records, res, retryAfter
+	}
+	res, waits := g.mismatch.Read(r, g.unfiltered, read)
 	if waits {
-		retryAfter = split.Pause
+		retryAfter = rollout.Pause
 	}
 	return records, res, retryAfter
+}
+
+// MayWait reports whether Read may return nothing although a queue has messages, because the queue waits for a lane,
+// for its base or for a member with another filter.
+func (g *Grant) MayWait(q store.QueueName) bool {
+	return g.rules.Divider.Holds(g.group.GroupName, q.Topic, q.QueueID) || g.mismatch.Holds(q)
 }
 
 // Delivered counts the messages that the reader has got against the rate of its group.

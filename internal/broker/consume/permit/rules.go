@@ -8,6 +8,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
 	"github.com/goddard-mq/goddard/internal/broker/consume/grouprate"
+	"github.com/goddard-mq/goddard/internal/broker/consume/rollout"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/store"
 )
@@ -20,6 +21,8 @@ type Rules struct {
 	Store   *store.Store
 	Rates   *grouprate.Limiter
 	Divider *split.Divider // nil if there are no consumer lanes
+	// Rollouts is nil if queues never wait for members with other filters.
+	Rollouts *rollout.Service
 }
 
 // Member is the member of a consumer group that has sent a request.
@@ -39,6 +42,9 @@ type Reader interface {
 	// Backlog returns about how many messages wait for the reader, and where. It is called only if the group has a
 	// rate limit.
 	Backlog() (queue grouprate.Queue, messages int64)
+	// Subscription returns the topic that the reader has asked for, even if it also reads retry topics. unfiltered is
+	// true if the broker does not know the reader's filter, and leaves the filtering to the client.
+	Subscription() (topic string, unfiltered bool)
 }
 
 // Decide returns what a reader of the group g, which wants up to want messages, may get now. It does not read the disk.
@@ -65,6 +71,9 @@ func (r *Rules) Decide(g *group.Config, reader Reader, want int) Grant {
 	if r.Divider.Waits(g) {
 		return grant.holdBack(LanesChanging, split.Pause)
 	}
+	topic, unfiltered := reader.Subscription()
+	grant.mismatch = r.Rollouts.Find(g, topic)
+	grant.unfiltered = unfiltered
 	return grant
 }
 

@@ -32,6 +32,8 @@ type reader struct {
 
 func (r *reader) Identity() (clientID, addr string) { return r.id, r.addr }
 
+func (*reader) Subscription() (string, bool) { return "orders", false }
+
 func (r *reader) Moved() (int64, bool) {
 	r.movedCalls++
 	return r.resetTo, r.resetTo != 0

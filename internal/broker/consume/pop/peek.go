@@ -27,10 +27,10 @@ func (s *Service) position(k key, r *request, c settings) (offset int64, again, 
 	}
 	if r.ordersByKey(c) {
 		_, incomplete := q.unindexed()
-		return max(q.cursor, first), incomplete || len(s.table.freeKeys(q, r.attempt, c.group.RetryMaxTimes, s.d.Now())) > 0, s.lookAheadLocked(q) <= 0
+		return max(q.cursor, first), incomplete || len(s.table.freeKeys(q, r.attempt, c.group.RetryLimit(), s.d.Now())) > 0, s.lookAheadLocked(q) <= 0
 	}
 	if r.ordered && q.leases.count > 0 {
-		locked = q.locked(&demand{ordered: true, attempt: r.attempt, retries: c.group.RetryMaxTimes}, s.d.Now())
+		locked = q.locked(&demand{ordered: true, attempt: r.attempt, retries: c.group.RetryLimit()}, s.d.Now())
 		return q.cursor, !locked, locked
 	}
 	return max(q.cursor, first), false, s.spareLocked(q) <= 0
@@ -49,9 +49,9 @@ func (s *Service) hasMessages(p *poll, c settings, grant *permit.Grant) bool {
 		if s.backlog(from, p.request, c) == 0 {
 			continue
 		}
-		// In a queue that waits for a lane or its base, a pop may find nothing. The answer is delayed, so that the
+		// In a queue that waits for other consumers, a pop may find nothing. The answer is delayed, so that the
 		// client does not ask again and again without a pause.
-		if !s.d.Divider.Holds(from.group, from.topic, from.id) || (p.heldUntil != 0 && s.d.Now() >= p.heldUntil) {
+		if !grant.MayWait(store.QueueName{Topic: from.topic, QueueID: from.id}) || (p.heldUntil != 0 && s.d.Now() >= p.heldUntil) {
 			return true
 		}
 		p.heldUntil = cmp.Or(p.heldUntil, s.d.Now()+split.Pause.Milliseconds())

@@ -55,3 +55,6 @@ func (r *reader) Backlog() (queue grouprate.Queue, messages int64) {
 	}
 	return grouprate.Queue{Topic: r.topic, ID: r.queueID}, messages
 }
+
+// Subscription returns the topic of the request. A pop always carries its filter.
+func (r *reader) Subscription() (topic string, unfiltered bool) { return r.topic, false }

@@ -43,6 +43,8 @@ type line struct {
 	notify  bool
 	paused  bool  // the requests of paused members must not stand before those of others
 	starved *poll // a pop that waits for memory has a line of its own, so that it delays no other
+	// expression is the filter of the requests. A queue can wait at a message that only another filter matches.
+	expression string
 }
 
 // poll is a request that may wait.
@@ -54,7 +56,7 @@ type poll struct {
 	notified func(found bool, err error)      // of a notification
 	starts   bool                             // see protocol.NotificationHeader.Start
 
-	// heldUntil is when a notification may report the messages of a queue that waits for a lane or its base, in ms, or
+	// heldUntil is when a notification may report the messages of a queue that waits for other consumers, in ms, or
 	// 0.
 	heldUntil int64
 
@@ -70,7 +72,7 @@ type poll struct {
 }
 
 func (p *poll) line() line {
-	l := line{queueID: p.queueID, ordered: p.ordered, notify: p.notified != nil, paused: p.paused}
+	l := line{queueID: p.queueID, ordered: p.ordered, notify: p.notified != nil, paused: p.paused, expression: p.expression}
 	if p.starved {
 		l.starved = p
 	}

@@ -42,6 +42,7 @@ type request struct {
 	retriesOnly bool // likewise
 	takes       bool // it is a pop
 	filter      store.Filter
+	expression  string              // is the text of filter
 	memory      *budget.Reservation // of the messages of a pop
 	maxBytes    int                 // see protocol.PopHeader
 
@@ -216,6 +217,7 @@ func (s *Service) serve(p *poll, kind, expression string) {
 	c, err := s.check(p.request, s.d.Groups.Find)
 	if err == nil {
 		p.filter, err = s.d.Filter(p.group, p.topic, kind, expression)
+		p.expression = expression
 	}
 	if err == nil {
 		err = s.admitMember(p, c, expression)

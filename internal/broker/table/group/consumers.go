@@ -26,6 +26,8 @@ type Consumers struct {
 	Members       []Client // by client id, of equal ones the newest first
 
 	own map[uint64][]*protocol.SubscriptionData // by connection id; nil while all members have the same subscriptions
+	// variants has the different sets of subscriptions of the clustering members. It is nil if own is.
+	variants []variant
 }
 
 // Subscription returns the subscription of the group to a topic, or nil.
@@ -321,6 +323,9 @@ func (g *consumerGroup) listLocked() []Client {
 func (g *consumerGroup) publishLocked(list []Client, subscriptions bool) {
 	settings := g.settingsLocked()
 	v := &Consumers{Group: g.name, Type: settings.Type, Model: settings.Model, From: settings.From, Members: list, own: g.ownSubscriptionsLocked()}
+	if v.own != nil {
+		v.variants = g.variantsLocked()
+	}
 	old := g.view.Load()
 	if list == nil {
 		v.Members = old.Members

@@ -240,7 +240,7 @@ func TestMismatchedMembers(t *testing.T) {
 	g := aGroup()
 	g.CheckProgress = false
 	f := newFixture(g)
-	g.Mismatches = []Mismatch{{"T", []Subscription{{"", []string{"c1"}}, {"A", []string{"c2"}}}}}
+	g.Mismatches = []Mismatch{{Topic: "T", Subscriptions: []Subscription{{"", []string{"c1"}}, {"A", []string{"c2"}}}}}
 	if got := f.check(0); got != "" {
 		t.Fatalf("at the first look %q: a change is made member by member", got)
 	}
@@ -329,7 +329,7 @@ func TestFaultTexts(t *testing.T) {
 	if got := queueList(long); !strings.HasSuffix(got, "0 and 4 more") || !strings.HasPrefix(got, "queues 0, ") {
 		t.Error(got)
 	}
-	d := mismatchFault(g, &Mismatch{"T", []Subscription{{"", []string{"a"}}, {"A", []string{"b", "c", "d", "e", "f", "g"}}}})
+	d := mismatchFault(g, &Mismatch{Topic: "T", Subscriptions: []Subscription{{"", []string{"a"}}, {"A", []string{"b", "c", "d", "e", "f", "g"}}}})
 	if want := `members have different subscriptions to topic T: a want nothing; b, c, d, e, f and 1 more want "A"; messages wait in the queues that are assigned to members without the topic; give all members the same subscriptions`; d.Text != want {
 		t.Errorf("got  %s\nwant %s", d.Text, want)
 	}
@@ -447,7 +447,7 @@ func TestCausesComeFirstWithTheirEffect(t *testing.T) {
 	f := newFixture(g)
 	q := &g.Topics[0].Queues[0]
 	q.PulledAt, q.PulledBy = f.now.UnixNano(), conn1 // then the queue went to c2
-	g.Mismatches = []Mismatch{{"T", []Subscription{{"*", []string{"c1"}}, {"", []string{"c2"}}}}}
+	g.Mismatches = []Mismatch{{Topic: "T", Subscriptions: []Subscription{{"*", []string{"c1"}}, {"", []string{"c2"}}}}}
 	g.SharedIDs = []SharedID{{"c2", []string{"a", "b"}}}
 	f.check(0)
 	if got := f.check(time.Hour); got != "unequal_subscriptions T of c1+c2; shared_client_id  of c2; unconsumed_queue T queue 0" {
@@ -456,7 +456,7 @@ func TestCausesComeFirstWithTheirEffect(t *testing.T) {
 	if text := f.Faults("G").Faults[1].Text; !strings.Contains(text, "each of them receives every message") {
 		t.Error(text)
 	}
-	tags := Mismatch{"T", []Subscription{{"A", nil}, {"B", nil}}}
+	tags := Mismatch{Topic: "T", Subscriptions: []Subscription{{"A", nil}, {"B", nil}}}
 	if text := tags.effect(g); !strings.Contains(text, "skips") {
 		t.Errorf("other tags: %s", text)
 	}

@@ -3,6 +3,7 @@
 
 // Package groupcheck detects consumer groups that are misconfigured or stuck. It finds these faults:
 //   - Members of a group have different subscriptions.
+//   - A queue waits at a message that only a member with another filter wants (see package rollout).
 //   - Two processes use the same client id.
 //   - No member consumes a queue.
 //   - A member has stopped committing offsets, or a member of a group with deliver.to=all has stopped receiving.

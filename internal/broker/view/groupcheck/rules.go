@@ -33,6 +33,7 @@ func (p *pass) checkGroup(g *Group) {
 	if len(g.Mismatches) > 0 && s.mismatched {
 		for _, m := range g.Mismatches {
 			p.add(mismatchFault(g, &m), "")
+			p.checkFilterWaits(g, &m)
 		}
 	}
 	s.mismatched = len(g.Mismatches) > 0
@@ -140,7 +141,10 @@ func (m *Mismatch) effect(g *Group) string {
 	if m.lacksSubscriber() && !g.NoOwners {
 		effects = append(effects, "messages wait in the queues that are assigned to members without the topic")
 	}
-	if filtersDiffer := !m.lacksSubscriber() || len(m.Subscriptions) > 2; filtersDiffer && !g.Broadcasts {
+	switch filtersDiffer := !m.lacksSubscriber() || len(m.Subscriptions) > 2; {
+	case m.Left > 0:
+		effects = append(effects, "a queue waits at each message that only another member wants")
+	case filtersDiffer && !g.Broadcasts:
 		effects = append(effects, "the group skips each message that the member who reads it does not want, and the lag does not show that")
 	}
 	if len(effects) == 0 {
@@ -233,7 +237,7 @@ func (p *pass) checkQueue(g *Group, t *Topic, id int32, since time.Time, faults 
 	if g.OtherGroups != nil {
 		waiting -= g.OtherGroups(g.Name, t.Name, id, q.End-waiting, q.End)
 	}
-	if waiting <= 0 {
+	if waiting <= 0 || g.waitsForFilter(t.Name, id) {
 		return
 	}
 	lockOwner := g.LockOwner(g.Name, t.Name, id)

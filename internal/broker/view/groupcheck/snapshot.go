@@ -3,6 +3,8 @@
 
 package groupcheck
 
+import "time"
+
 // Group is the state of a consumer group with members at one point in time.
 type Group struct {
 	Name    string
@@ -73,6 +75,9 @@ func (q *Queue) waiting() int64 {
 type Mismatch struct {
 	Topic         string
 	Subscriptions []Subscription // at least two
+	// Left is how much longer queues wait for members with other filters, or 0 if they do not. Waits lists such queues.
+	Left  time.Duration
+	Waits []FilterWait
 }
 
 // Subscription is a filter expression and the clients that subscribe with it.

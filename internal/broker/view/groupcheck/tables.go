@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/readers"
+	"github.com/goddard-mq/goddard/internal/broker/consume/rollout"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
@@ -34,6 +35,7 @@ type Tables struct {
 	OtherGroups func(group, topic string, queue int32, from, end int64) int64
 	// CheckFilter returns why the broker refuses the filter of a subscription, or nil.
 	CheckFilter func(*protocol.SubscriptionData) error
+	Rollouts    *rollout.Service // may be nil
 }
 
 // Source returns a Source that reads from t. It reuses memory: it must not be called concurrently.
@@ -84,6 +86,7 @@ func (r *reader) read(c *group.Consumers) {
 	g.Consumes = r.appendConsumed(consumes, c, settings)
 	if len(c.Members) > 1 {
 		g.setMismatch(r.Members.SubscriptionMismatch(c.Group))
+		r.readRollouts(settings)
 	}
 	for name, subscription := range c.Subscriptions {
 		t := r.Topics.Get(name)
