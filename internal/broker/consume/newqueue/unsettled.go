@@ -23,7 +23,8 @@ const (
 	answerWait = 2 * time.Second
 	// retryPause is the time after which the peers are asked again about the unsettled topics.
 	retryPause = 2 * time.Second
-	// newTime is how long after its first message a queue of an unsettled topic counts as new for every group.
+	// newTime is how long after its first message a queue counts as new: for every group if its topic is
+	// unsettled, and otherwise for those that had subscribed before.
 	newTime = time.Hour
 	// maxResumed limits the topics about which a new master asks.
 	maxResumed = 1000
@@ -52,7 +53,11 @@ func (s *Starter) spansBrokers(name string) bool {
 
 // Created implements topic.Hooks.Created.
 func (s *Starter) Created(c *topic.Config) {
-	if s.d.State.Leads() && s.spansBrokers(c.TopicName) {
+	if !s.d.State.Leads() || protocol.IsRetryTopic(c.TopicName) {
+		return
+	}
+	s.startSubscribers(c)
+	if s.spansBrokers(c.TopicName) {
 		s.add(c.TopicName, true)
 	}
 }
@@ -88,19 +93,28 @@ func (s *Starter) find(name string) *unsettled {
 	return s.unsettled[name]
 }
 
-// Unsettled reports whether StartOffset may block for a topic.
-func (s *Starter) Unsettled(name string) bool { return s.find(name) != nil }
+// MayBlock reports whether StartOffset may block for a topic and a group.
+func (s *Starter) MayBlock(name, group string) bool {
+	_, subscribed := s.d.Members.SubscribedAt(group, name)
+	return subscribed || s.find(name) != nil
+}
 
 // StartOffset is called for a group that had no offset in a queue. It returns where the group starts, or false if the
-// group is new and may choose. If the topic is unsettled, it waits for up to answerWait, and may read from disk.
+// group is new and may choose. If the topic is unsettled, it waits for up to answerWait. It may read from disk.
 func (s *Starter) StartOffset(name, group string, queue int32) (int64, bool) {
 	u := s.find(name)
 	if u != nil {
 		<-u.asked.Done()
 		u = s.find(name)
 	}
-	if at, ok := s.d.Offsets.Query(name, group, queue); ok || u == nil {
-		return at, ok
+	if at, ok := s.d.Offsets.Query(name, group, queue); ok {
+		return at, true
+	}
+	if s.subscribedFirst(name, group, queue) {
+		return 0, true
+	}
+	if u == nil {
+		return 0, false
 	}
 	// The group may have offsets on the peer that has not answered. More messages do less harm than missing ones.
 	first, end := s.d.Store.QueueRange(name, queue)

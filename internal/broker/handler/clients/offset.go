@@ -81,7 +81,7 @@ func (h *OffsetHandler) query(x *remoting.Exchange, inline bool) (*remoting.Comm
 		return offsetAnswer(start), nil
 	}
 	name := string(req.Topic)
-	if inline && h.Starter.Unsettled(name) {
+	if inline && h.Starter.MayBlock(name, string(req.ConsumerGroup)) {
 		return nil, router.ErrWouldBlock
 	}
 	if start, ok := h.Starter.StartOffset(name, string(req.ConsumerGroup), req.QueueID); ok {
