@@ -141,7 +141,7 @@ func ExampleTags() {
 	// Output: cancelled order 1
 }
 
-// A consumer can select messages by their properties, with the syntax of SQL92. The brokers need enablePropertyFilter=true.
+// A consumer can select messages by their properties, with the syntax of SQL92.
 func ExampleSQL() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()

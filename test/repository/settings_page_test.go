@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/node"
 )
 
@@ -51,6 +52,9 @@ func TestSettingsPage(t *testing.T) {
 				t.Errorf("%s: declare in internal/config/scopes.txt whether it belongs to the machine or to the data", e.Key)
 			} else if config.OfData(e.Key) {
 				key += "†"
+			}
+			if safe, found := safedefaults.Value(e.Key); found {
+				e.Default += "; [safe](../operate/defaults.md): " + safe
 			}
 			rows[e.Change] += fmt.Sprintf("| %s | %s | %s | %s |\n", key, e.Default, terse.Replace(e.Values), e.Effect)
 		}

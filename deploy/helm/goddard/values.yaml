@@ -31,6 +31,8 @@ resources:
 
 # Settings, with the keys of docs/reference/configuration.md, such as fileReservedTime: "168".
 config: {}
+# The defaults of these settings: safe or rocketmq, see docs/operate/defaults.md. "": safe. It applies when the cluster is created: an upgrade changes nothing.
+defaults: ""
 
 # One address for all clients: the Service RELEASE-clients, before the pods that are ready. See docs/operate/listeners.md.
 listener:

@@ -85,6 +85,10 @@ spec:
         - name: GODDARD_ALL_STOP_WAIT
           value: {{ include "goddard.allStopWaitSeconds" . }}s
         {{- end }}
+        {{- with .Values.defaults }}
+        - name: GODDARD_DEFAULTS
+          value: {{ . }}
+        {{- end }}
         - name: GODDARD_CONFIG
           value: /etc/goddard/goddard.conf
         {{- range $name, $value := print (include "goddard.security" .) (include "goddard.operations" .) (include "goddard.mirror" .) (include "goddard.oidc" .) | fromYaml }}

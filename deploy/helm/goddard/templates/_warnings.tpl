@@ -54,6 +54,7 @@ image: {repository, tag, pullPolicy}
 imagePullSecrets:
 replicas:
 groupReplicas:
+defaults:
 rackField:
 zoneSpread:
 stopGuard: {enabled, maxWaitSeconds, allStopWaitSeconds, checkUpgrade}
