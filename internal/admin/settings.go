@@ -7,6 +7,7 @@ import (
 	"context"
 	"strings"
 
+	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -16,7 +17,17 @@ type Settings struct {
 	Server string // broker name and address, or the address of a name server
 	Addr   string
 	Values map[string]string
+	// Origins says where values come from. Brokers of Goddard report it for the settings of the data that do not have
+	// their built-in defaults.
+	Origins map[string]string
 }
+
+// Values of Settings.Origins.
+const (
+	OriginSet       = "set"
+	OriginInherited = "inherited"
+	OriginSafe      = "safe default"
+)
 
 // SettingsServer is a server with settings, for each.
 type SettingsServer struct {
@@ -69,11 +80,11 @@ func (a *Conn) NameServerSettings(ctx context.Context) ([]Settings, error) {
 }
 
 func (a *Conn) readSettings(ctx context.Context, servers []SettingsServer) ([]Settings, error) {
-	results, err := Each("ask for the settings", servers, func(s SettingsServer) (map[string]string, error) { return a.SettingsAt(ctx, s) })
+	results, err := Each("ask for the settings", servers, func(s SettingsServer) (Settings, error) { return a.settingsAt(ctx, s) })
 	var all []Settings
-	for i, values := range results {
-		if values != nil {
-			all = append(all, Settings{servers[i].Name, servers[i].Addr, values})
+	for _, settings := range results {
+		if settings.Values != nil {
+			all = append(all, settings)
 		}
 	}
 	return all, err
@@ -81,9 +92,18 @@ func (a *Conn) readSettings(ctx context.Context, servers []SettingsServer) ([]Se
 
 // SettingsAt returns the settings of one server.
 func (a *Conn) SettingsAt(ctx context.Context, s SettingsServer) (map[string]string, error) {
-	resp, err := a.Ask(ctx, s.Addr, &remoting.Command{Code: s.Get})
+	settings, err := a.settingsAt(ctx, s)
+	return settings.Values, err
+}
+
+func (a *Conn) settingsAt(ctx context.Context, s SettingsServer) (Settings, error) {
+	req := &remoting.Command{Code: s.Get}
+	if s.Get == protocol.GetBrokerConfig {
+		req.Fields.Add(safedefaults.OriginsField, "true")
+	}
+	resp, err := a.Ask(ctx, s.Addr, req)
 	if err != nil {
-		return nil, err
+		return Settings{}, err
 	}
 	values := map[string]string{} // servers write values without escapes
 	for line := range strings.Lines(string(resp.Body)) {
@@ -91,5 +111,15 @@ func (a *Conn) SettingsAt(ctx context.Context, s SettingsServer) (map[string]str
 			values[key] = value
 		}
 	}
-	return values, nil
+	origins := map[string]string{}
+	for field, origin := range map[string]string{
+		safedefaults.OwnField:       OriginSet,
+		safedefaults.InheritedField: OriginInherited,
+		safedefaults.SafeField:      OriginSafe,
+	} {
+		for key := range strings.FieldsSeq(resp.Fields.Text(field)) {
+			origins[key] = origin
+		}
+	}
+	return Settings{Server: s.Name, Addr: s.Addr, Values: values, Origins: origins}, nil
 }

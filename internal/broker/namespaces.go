@@ -69,16 +69,13 @@ func (b *Broker) checkUpgradeFor(setting config.KV) error {
 	return nil
 }
 
-// checkUpgradeForLimits implements admin.NamespaceHandler.CheckUpgrade.
-func (b *Broker) checkUpgradeForLimits() error { return b.requireFinishedAtMaster(dataformat.V7) }
-
-// requireFinishedAtMaster is like requireFinished, but returns nil at a slave without controllers. Such a slave learns
-// of a new format only from its master's log, so it relies on the check of its master, which tools ask first.
-func (b *Broker) requireFinishedAtMaster(format int) error {
+// checkUpgradeForLimits implements admin.NamespaceHandler.CheckUpgrade. A slave without controllers learns of a new
+// format only from its master's log, so it relies on the check of its master, which tools ask first.
+func (b *Broker) checkUpgradeForLimits() error {
 	if !b.role.IsMaster() && !b.cfg.Load().Replication.Controller {
 		return nil
 	}
-	return b.requireFinished(format)
+	return b.requireFinished(dataformat.V7)
 }
 
 // requireFinished returns an error unless the upgrade to a data format is finished. A master also raises its format.

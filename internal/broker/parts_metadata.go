@@ -79,6 +79,9 @@ func (b *Broker) ChangeSettings(changes []config.KV) error {
 	return b.settings.Reload(changes)
 }
 
+// DisownSettings is called after settings were removed from the configuration file, and have returned to their defaults.
+func (b *Broker) DisownSettings(keys []string) { b.inherited.Disown(keys, nil) }
+
 // followSettings applies the shared settings that have changed while the broker did not run, before anything uses them.
 func (b *Broker) followSettings(_ context.Context, d *Deps) error {
 	cfg := b.cfg.Load()
@@ -151,7 +154,7 @@ func (b *Broker) checkUpgradeForDefaults(setting config.KV) error {
 	if before == safedefaults.Safe || next.Defaults != safedefaults.Safe {
 		return nil
 	}
-	if err := b.requireFinishedAtMaster(dataformat.V8); err != nil {
+	if err := b.requireFinished(dataformat.V8); err != nil {
 		return protocol.Errorf(protocol.IllegalOperation, "cannot adopt the safe defaults yet: %v", err)
 	}
 	return nil

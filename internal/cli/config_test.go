@@ -37,6 +37,9 @@ func TestReload(t *testing.T) {
 		"key=fileReservedTime value=24 addr=local restart=false", "key=flushDiskType value=ASYNC_FLUSH addr=local restart=true")
 	hangup("fileReservedTime=12\nnonsense=1\n", "no setting was changed", "unknown key nonsense")
 	hangup("fileReservedTime=24\nlistenPort=0\nflushDiskType=ASYNC_FLUSH\ndeleteWhen=05\n", "key=deleteWhen value=05")
+	const unchanged = "fileReservedTime=24\nlistenPort=0\nflushDiskType=ASYNC_FLUSH\ndeleteWhen=05\n"
+	hangup(unchanged+"memberExpirySeconds=600\n", "key=memberExpirySeconds value=600") // the built-in value
+	hangup(unchanged, "key=memberExpirySeconds value=86400")
 	p.signal(t, syscall.SIGTERM)
 	if log := p.stderr.String(); strings.Contains(log, "value=12") || strings.Count(log, "key=fileReservedTime") != 1 {
 		t.Errorf("the log has other changes:\n%s", log)

@@ -99,7 +99,11 @@ type Remote struct {
 }
 
 // Changes are settings to change while the roles run.
-type Changes struct{ NameServer, Broker []config.KV }
+type Changes struct {
+	NameServer, Broker []config.KV
+	// Removed are the keys in Broker that have left Config.Given. They follow the set of defaults again.
+	Removed []string
+}
 
 // Defaults returns the default settings of the roles.
 func Defaults(nameServer, withBroker bool) Config {

@@ -360,6 +360,7 @@ func (n *node) change(c Changes) {
 			continue
 		}
 		n.changeRole(b.part.name, changes)
+		b.Broker().DisownSettings(c.Removed)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/goddard-mq/goddard/internal/broker"
+	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/broker/replica/datasettings"
 	"github.com/goddard-mq/goddard/internal/broker/state/inventory"
 	"github.com/goddard-mq/goddard/internal/config"
@@ -30,6 +31,11 @@ func (c *Config) DefaultsOfData() string {
 		return stored
 	}
 	return cmp.Or(c.NewDefaults, stored)
+}
+
+// InheritsDefaults reports whether the broker copies a master from its first start, and so gets that master's defaults.
+func (c *Config) InheritsDefaults() bool {
+	return c.Mirror != nil || (c.Cluster == nil && c.Broker.Identity.Role == brokerconfig.Slave)
 }
 
 // createsSafeStore reports whether the broker must record the safe defaults by itself. In a cluster, the controllers

@@ -70,3 +70,38 @@ func TestOtherServersKeepRocketMQsDefaults(t *testing.T) {
 		awaitDefaults(t, "rocketmq", asked, added)
 	})
 }
+
+func TestAdoptSafeDefaultsAfterUpgrade(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		master := startUpgraded(t)
+		slave := start(t, setup{nameServers: []string{master.nameServer}, set: []string{"brokerRole=SLAVE", "brokerId=1"}})
+		master.awaitOutput(true, slave.broker, "cluster", "defaults", "describe")
+		master.awaitOutput(false, "the upgrade is not finished", "cluster", "defaults", "adopt")
+		master.awaitOutput(false, "the upgrade is not finished", "config", "set", "defaultSettings=safe")
+		awaitDefaults(t, "rocketmq", master, slave)
+		master.awaitOutput(true, "is in use", finishUpgrade...)
+		master.awaitOutput(true, "has the safe defaults", "cluster", "defaults", "adopt")
+		awaitDefaults(t, "safe", master, slave)
+		master.awaitOutput(true, "defaultSettings", "audit")
+		master.awaitOutput(true, `now has the defaults "safe"`, "cluster", "events")
+	})
+}
+
+func TestMirrorAndRestoreInheritSafeDefaults(t *testing.T) {
+	t.Parallel()
+	source := start(t, setup{command: "server", set: []string{smallLogFiles}})
+	source.awaitOutput(true, "", "produce", "orders", "order")
+	standby := prepareStandby(t, source)
+	standby.startReady()
+	standby.awaitOutput(true, "has the safe defaults", "cluster", "defaults", "describe")
+
+	archive := "file://" + t.TempDir()
+	source.awaitOutput(true, "", "backup", "create", archive)
+	restored := prepare(t, setup{command: "server"})
+	mustRun(t, "", "backup", "restore", archive, "--data", restored.data)
+	restored.startReady()
+	awaitDefaults(t, "safe", restored)
+
+	source.awaitOutput(true, "", "cluster", "defaults", "revert")
+	standby.awaitOutput(true, "has RocketMQ's defaults", "cluster", "defaults", "describe")
+}

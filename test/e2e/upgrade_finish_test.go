@@ -24,7 +24,7 @@ import (
 var finishUpgrade = []string{"cluster", "upgrade", "finish", "--yes"}
 
 // needNewFormat lists commands whose effects the last release would not understand.
-var needNewFormat = []string{"config set defaultSettings=safe --yes"}
+var needNewFormat = []string{"config set defaultSettings=safe --yes", "cluster defaults adopt"}
 
 // needLastFormat lists commands that work during an upgrade, and whose effects the last release must understand.
 var needLastFormat = []string{
@@ -220,7 +220,9 @@ func TestWayBackThroughBackup(t *testing.T) {
 
 // startUpgraded starts a server on a directory that looks like that of an earlier release.
 func startUpgraded(t *testing.T) *server {
-	s := start(t, setup{command: "server", set: []string{"queueIndex=packed"}})
+	s := prepare(t, setup{command: "server", set: []string{"queueIndex=packed"}})
+	s.args = append(s.args, "--defaults", "rocketmq")
+	s.startReady()
 	s.awaitOutput(true, "", "produce", "orders", "order")
 	s.stop()
 	if err := os.Remove(filepath.Join(s.data, "store", "config", "upgrade.json")); err != nil {

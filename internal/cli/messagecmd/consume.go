@@ -47,7 +47,7 @@ type consumeFlags struct {
 const (
 	fromUsage   = "where to start: beginning, latest, an OFFSET, a time (2026-01-31T08:00:00, @SECONDS, @MILLISECONDS),\nor a duration before now (10m)"
 	filterUsage = "only messages with one of these tags: 'A || B'"
-	sqlUsage    = "only messages whose properties match: \"price > 3\" (requires the broker setting enablePropertyFilter)"
+	sqlUsage    = "only messages whose properties match: \"price > 3\""
 	queueUsage  = "only this queue, BROKER:NUMBER; can be repeated"
 )
 

@@ -4,6 +4,7 @@
 package servercmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -29,6 +30,7 @@ func (f *settingsFlags) addTo(cmd *cobra.Command) {
 
 func newConfigGet() *cobra.Command {
 	var f settingsFlags
+	var withOrigin bool
 	cmd := &cobra.Command{
 		Use:     "get [KEY]...",
 		Short:   "Show settings of running servers",
@@ -44,31 +46,47 @@ func newConfigGet() *cobra.Command {
 				read = func() ([]admin.Settings, error) { return a.NameServerSettings(cmd.Context()) }
 			}
 			all, err := read()
-			return errors.Join(printSettings(cmd, f.Output.Value, all, keys), f.Explain(err))
+			return errors.Join(printSettings(cmd, f.Output.Value, all, keys, withOrigin), f.Explain(err))
 		},
 	}
 	f.addTo(cmd)
+	cmd.Flags().BoolVar(&withOrigin, "origin", false,
+		"for the settings of the data, show whether a value is set, inherited or a safe default")
 	return cmd
 }
 
-func printSettings(cmd *cobra.Command, format string, all []admin.Settings, keys []string) error {
+func printSettings(cmd *cobra.Command, format string, all []admin.Settings, keys []string, withOrigin bool) error {
 	rows := render.Table{Head: []string{"SERVER", "KEY", "VALUE"}}
+	if withOrigin {
+		rows.Head = append(rows.Head, "ORIGIN")
+	}
 	for _, s := range all {
 		shown := keys
 		if len(keys) == 0 {
 			shown = slices.Sorted(maps.Keys(s.Values))
 		}
-		values := map[string]string{}
+		values, origins := map[string]string{}, map[string]string{}
 		for _, key := range shown {
 			value, ok := s.Values[key]
 			if !ok {
 				return fmt.Errorf("%s has no setting %s", s.Server, key)
 			}
 			values[key] = value
-			rows.Add(s.Server, key, value)
+			row := []string{s.Server, key, value}
+			if origin := s.Origins[key]; origin != "" {
+				origins[key] = origin
+			}
+			if withOrigin {
+				row = append(row, cmp.Or(origins[key], "-"))
+			}
+			rows.Add(row...)
 		}
 		if format == "json" {
-			if err := render.PrintJSON(cmd.OutOrStdout(), map[string]any{"server": s.Server, "settings": values}); err != nil {
+			line := map[string]any{"server": s.Server, "settings": values}
+			if withOrigin {
+				line["origins"] = origins
+			}
+			if err := render.PrintJSON(cmd.OutOrStdout(), line); err != nil {
 				return err
 			}
 		}

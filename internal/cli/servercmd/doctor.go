@@ -47,7 +47,7 @@ nothing is changed. The exit code is 1 if there is a failure.`,
 					failures++
 				}
 				x.Text = redact.Text(x.Text)
-				text := x.Text
+				text := strings.ReplaceAll(x.Text, "\n", "\n\t\t")
 				if x.Remedy != "" {
 					text += "\n\t\t-> " + x.Remedy
 				}
@@ -86,6 +86,9 @@ nothing is changed. The exit code is 1 if there is a failure.`,
 func (f *serverFlags) diagnose(cmd *cobra.Command, r roles) []doctor.Finding {
 	const check = "configuration"
 	s, err := f.load(cmd.Flags(), r, os.Environ())
+	if err == nil {
+		err = s.showDefaults()
+	}
 	if err != nil {
 		var findings []doctor.Finding
 		for line := range strings.Lines(err.Error()) {

@@ -89,6 +89,11 @@ func (r *reloader) reload(ctx context.Context, logger *slog.Logger) {
 	if next.node.Broker != nil {
 		c.Broker = changed(r.old.broker, values.broker, next.node.Broker)
 	}
+	for _, kv := range c.Broker {
+		if safedefaults.Has(kv.Key) && !slices.Contains(next.node.Given, kv.Key) {
+			c.Removed = append(c.Removed, kv.Key)
+		}
+	}
 	logger.Info("SIGHUP: settings loaded again", "changed", len(c.NameServer)+len(c.Broker))
 	select {
 	case r.changes <- c:

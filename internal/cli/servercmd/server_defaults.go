@@ -12,7 +12,6 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 )
@@ -45,9 +44,8 @@ func (f *serverFlags) setDefaults(s *settings, flags *pflag.FlagSet) {
 		return
 	}
 	asked := flags.Changed("defaults")
-	copies := s.node.Mirror != nil || (s.node.Cluster == nil && b.Identity.Role == brokerconfig.Slave)
 	switch {
-	case copies: // The broker inherits the defaults of its master.
+	case s.node.InheritsDefaults():
 	case s.isGiven(safedefaults.Marker):
 		s.node.NewDefaults = b.Defaults
 	case asked || s.node.Cluster != nil || s.standsAlone():

@@ -67,6 +67,7 @@ func Diagnose(ctx context.Context, cfg node.Config) []Finding {
 		d.checkAddress()
 		d.checkNameServers(ctx)
 		d.checkFormat()
+		d.checkDefaults()
 		d.checkJavaStore()
 		d.checkUsers()
 		d.checkBackups()

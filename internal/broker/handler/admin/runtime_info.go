@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
@@ -24,6 +25,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/budget/usage"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -87,6 +89,8 @@ func (h *RuntimeHandler) Serve(x *remoting.Exchange) (*remoting.Command, error) 
 		t.number(protocol.FormatKey, dataformat.Current)
 		t.number(protocol.StoredFormatKey, int64(h.Format.Directory()))
 		t.number(protocol.FinishedFormatKey, int64(h.Format.Finished()))
+		t.text(safedefaults.Marker, cfg.Defaults)
+		t.text(safedefaults.ExposedKey, safedefaults.ExposureOf(cfg, builtInConfig()).String())
 	}
 	if req.Pending && h.Role.Leads() {
 		for name, n := range h.State.Pending() {
@@ -95,6 +99,8 @@ func (h *RuntimeHandler) Serve(x *remoting.Exchange) (*remoting.Command, error) 
 	}
 	return handler.JSON(protocol.KVTable{Table: t}), nil
 }
+
+var builtInConfig = sync.OnceValue(func() *brokerconfig.Config { return new(brokerconfig.DefaultConfig()) })
 
 // appendTimes adds a finer histogram than RocketMQ's putMessageDistributeTime.
 func (h *RuntimeHandler) appendTimes(t table) {

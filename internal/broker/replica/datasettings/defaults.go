@@ -13,6 +13,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/observe/events"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 )
 
@@ -74,6 +75,9 @@ func (s *Settings[T]) followMarkerLocked() {
 			s.setLocked(e.Key, s.defaults[e.Key], "default of the set "+set)
 		}
 	}
+	if s.d.Leads() {
+		s.d.Logger.Info("the set of defaults has changed", "defaults", set, events.Cluster.Attr())
+	}
 }
 
 // adoptMarkerLocked takes over the master's set of defaults, unless this broker has its own. It returns the master's
@@ -97,6 +101,21 @@ func (s *Settings[T]) adoptMarkerLocked(master map[string]string) map[string]str
 		}
 	}
 	return master
+}
+
+// origins returns the keys of the inherited settings, and of those that have their safe defaults.
+func (s *Settings[T]) origins(c content) (inherited, safe []string) {
+	for _, key := range s.keys {
+		_, differs := c.Values[key]
+		switch {
+		case slices.Contains(c.Own, key):
+		case differs:
+			inherited = append(inherited, key)
+		case safedefaults.Has(key) && setIn(c.Values) == safedefaults.Safe:
+			safe = append(safe, key)
+		}
+	}
+	return inherited, safe
 }
 
 // FollowMarker is called after a request or the cluster has changed settings. If the marker is among them, the other

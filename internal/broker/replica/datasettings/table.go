@@ -22,13 +22,6 @@ import (
 // kind is that of the state record that announces a change. It has no content, so that an old record cannot bring back old values.
 const kind = "settings"
 
-// Fields of GET_BROKER_CONFIG, Goddard only. A request with originsField gets the other two, which have keys separated by spaces.
-const (
-	originsField = "withOrigins"
-	ownField     = "ownSettings"
-	removedField = "removedSettings"
-)
-
 const (
 	requestTimeout = 5 * time.Second
 	retryPause     = 2 * time.Second
@@ -59,10 +52,13 @@ func (s *Settings[T]) Component() state.Component {
 
 // AddOrigins adds the fields to a response to GET_BROKER_CONFIG that its request asks for.
 func (s *Settings[T]) AddOrigins(req, resp *remoting.Command) {
-	if _, asked := req.Fields.Get(originsField); asked {
+	if _, asked := req.Fields.Get(safedefaults.OriginsField); asked {
 		c := s.current()
-		resp.Fields.Add(ownField, strings.Join(c.Own, " "))
-		resp.Fields.Add(removedField, strings.Join(c.Removed, " "))
+		resp.Fields.Add(safedefaults.OwnField, strings.Join(c.Own, " "))
+		resp.Fields.Add(safedefaults.RemovedField, strings.Join(c.Removed, " "))
+		inherited, safe := s.origins(c)
+		resp.Fields.Add(safedefaults.InheritedField, strings.Join(inherited, " "))
+		resp.Fields.Add(safedefaults.SafeField, strings.Join(safe, " "))
 	}
 }
 
@@ -183,17 +179,17 @@ func (s *Settings[T]) resetRemoved(ctx context.Context) {
 	group := s.current()
 	for _, call := range members {
 		req := &remoting.Command{Code: protocol.GetBrokerConfig}
-		req.Fields.Add(originsField, "true")
+		req.Fields.Add(safedefaults.OriginsField, "true")
 		resp, err := call(ctx, requestTimeout, req)
 		if err != nil {
 			return
 		}
-		own, known := resp.Fields.Get(ownField)
+		own, known := resp.Fields.Get(safedefaults.OwnField)
 		if !known { // a Java broker or an earlier release
 			return
 		}
 		group.Own = append(group.Own, strings.Fields(string(own))...)
-		group.Removed = append(group.Removed, strings.Fields(resp.Fields.Text(removedField))...)
+		group.Removed = append(group.Removed, strings.Fields(resp.Fields.Text(safedefaults.RemovedField))...)
 	}
 	s.update(func() {
 		for _, key := range inheritedKeys(group) {
