@@ -121,6 +121,9 @@ func (w *world) readLog(line []byte) {
 			lastResort := !replicated(w.shape) || !o.redundantLocked()
 			if has("disk is full") && w.has("full-disk") && lastResort {
 				o.cleanedAt = time.Now()
+				if o.firstCleanedAt.IsZero() {
+					o.firstCleanedAt = o.cleanedAt
+				}
 			}
 		})
 	}

@@ -23,16 +23,18 @@ import (
 type model struct {
 	failf func(format string, args ...any)
 
-	mu            sync.Mutex // guards the model with its topics, groups and messages
-	topics        map[string]*topic
-	messages      []*message                // by id
-	ends          map[client.Queue]*message // the acknowledged message with the highest offset
-	facts         map[string]fact
-	expiredBefore time.Time // retention may have removed older messages
-	cleanedAt     time.Time // of the last forced cleaning that was allowed
-	removedAt     time.Time // when a broker has last removed a log file
-	notices       []string  // that the last command has given
-	applied       map[*rule]map[*message]bool
+	mu             sync.Mutex // guards the model with its topics, groups and messages
+	topics         map[string]*topic
+	messages       []*message                // by id
+	ends           map[client.Queue]*message // the acknowledged message with the highest offset
+	facts          map[string]fact
+	expiredBefore  time.Time // retention may have removed older messages
+	cleanedAt      time.Time // of the last forced cleaning that was allowed
+	firstCleanedAt time.Time // of the first one
+	safe           bool      // the cluster has the safe defaults throughout
+	removedAt      time.Time // when a broker has last removed a log file
+	notices        []string  // that the last command has given
+	applied        map[*rule]map[*message]bool
 
 	mergedRequests int // how many requests with several messages the producers have sent
 	events
@@ -277,7 +279,25 @@ func (o *model) lacksLocked(g *group, m *message) bool {
 	if why == nil && g.receipts[m] != nil && !g.ordered { // retry topics are neither tiered nor compacted
 		why = o.leftLogLocked(m)
 	}
+	if why == ruleFullDisk && o.holdsLocked(g) {
+		return true
+	}
 	return !o.allowsLocked(why, m)
+}
+
+// holdsLocked reports whether forced cleaning had to keep all messages that a group lacks. That needs the safe defaults,
+// and stored progress from before the first cleaning. After a reset, the group may lack messages that it had read.
+func (o *model) holdsLocked(g *group) bool {
+	const commitTime = 10 * time.Second // within which a consumer stores its progress
+	if !o.safe || len(g.resets) > 0 {
+		return false
+	}
+	for _, at := range g.handled {
+		if at.Add(commitTime).Before(o.firstCleanedAt) {
+			return true
+		}
+	}
+	return false
 }
 
 // unconsumed returns an error if a group lacks messages that were due before a time. Rule: each acknowledged message reaches each group.

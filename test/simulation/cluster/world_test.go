@@ -92,6 +92,7 @@ func newWorld(t *testing.T, p *plan, h *history) *world {
 	}
 	w.ctx, w.cancel = context.WithCancel(context.Background())
 	w.model, w.operator = newModel(w.failf), w.network.Process(operatorHost)
+	w.model.safe = p.isSafe()
 	h.reader = w.readLog
 	for _, f := range p.features {
 		maps.Copy(w.settings, f.settings)
