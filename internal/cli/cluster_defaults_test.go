@@ -26,7 +26,7 @@ func TestClusterDefaults(t *testing.T) {
 		{"unset", "config unset enablePropertyFilter", []string{"=true, was false"}, ""},
 		{"no risk is left", "cluster defaults describe -o json", []string{`"defaults":"safe","risks":[]`}, ""},
 		{"the marker", "config unset defaultSettings", nil, "cannot be unset"},
-		{"revert", "cluster defaults revert", []string{"has RocketMQ's defaults", refused}, ""},
+		{"revert", "cluster defaults revert --yes", []string{"has RocketMQ's defaults", refused}, ""},
 	})
 }
 

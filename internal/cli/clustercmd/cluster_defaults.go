@@ -5,13 +5,16 @@ package clustercmd
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/config/safedefaults"
@@ -60,7 +63,8 @@ func newClusterDefaultsRevert() *cobra.Command {
 		Use:   "revert",
 		Short: "Go back to RocketMQ's defaults",
 		Long: "Give all brokers RocketMQ's defaults. They take effect at once, and each setting that you have set\n" +
-			"keeps its value. Brokers can then remove the unread messages that only the safe defaults have kept.",
+			"keeps its value. Brokers can then remove the unread messages that only the safe defaults have kept.\n" +
+			"If there are such messages now, a script needs --force.",
 		Example: "  goddard cluster defaults revert",
 	}, safedefaults.RocketMQ, "Brokers can remove the unread messages that only the safe defaults have kept. Go back?")
 }
@@ -86,18 +90,37 @@ func changesDefaults(cmd *cobra.Command, set, question string) *cobra.Command {
 			}
 			return printDefaults(cmd, f.Output.Value, before)
 		}
-		if confirm.Needed(cmd) {
-			if err := confirm.Ask(cmd, question); err != nil {
-				return err
-			}
+		var warnings safety.Warnings
+		if !confirm.Yes { // If the assessment fails, the brokers still refuse a loss.
+			warnings, _ = safety.Settings(cmd.Context(), a, f.Target, map[string]string{safedefaults.Marker: set})
 		}
-		after, err := clusteradmin.ChangeDefaults(cmd.Context(), a, f.Target, set)
+		ctx, warnings, err := approveDefaults(cmd, &confirm, warnings, question)
+		if err != nil {
+			return err
+		}
+		after, err := clusteradmin.ChangeDefaults(ctx, a, f.Target, set)
+		if len(after) > 0 {
+			warnings.Notify(a)
+		}
 		return errors.Join(printDefaults(cmd, f.Output.Value, after), f.Explain(err))
 	}
 	f.AddWithoutBroker(cmd, "text", "json")
-	confirm.AddTo(cmd)
+	confirm.AddForcing(cmd, "make the change even if it removes unread messages")
 	command.DryRunFlag(cmd, &dryRun)
 	return cmd
+}
+
+// approveDefaults is like Confirmation.Approve, but on a terminal it also asks if there are no warnings.
+func approveDefaults(
+	cmd *cobra.Command, c *command.Confirmation, warnings safety.Warnings, question string,
+) (context.Context, safety.Warnings, error) {
+	switch {
+	case !c.Needed(cmd):
+		return c.Approve(cmd, warnings)
+	case len(warnings) == 0:
+		return cmd.Context(), nil, c.Ask(cmd, question)
+	}
+	return admin.Force(cmd.Context(), warnings.Refusal() != nil), nil, c.AskDespite(cmd, warnings, question)
 }
 
 // defaultsLine is the JSON output for one broker.

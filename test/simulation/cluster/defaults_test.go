@@ -6,6 +6,7 @@ package cluster
 import (
 	"math/rand/v2"
 
+	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/node"
@@ -40,6 +41,6 @@ func changeDefaults(w *world, rng *rand.Rand) {
 	}
 	set := pick(rng, []string{safedefaults.Safe, safedefaults.Safe, safedefaults.RocketMQ})
 	w.set(safedefaults.Marker, set, w.heeding("one by one", func() error {
-		return errOf(clusteradmin.ChangeDefaults(w.ctx, w.admin(), everywhere, set))
+		return errOf(clusteradmin.ChangeDefaults(admin.Force(w.ctx, true), w.admin(), everywhere, set))
 	}), w.settingValues(safedefaults.Marker))
 }
