@@ -67,6 +67,7 @@ func (b *Broker) createLossGuard(_ context.Context, d *Deps) error {
 		Broker:      b.cfg.Load().Identity.Name,
 		Store:       b.store,
 		Topics:      b.topics,
+		Offsets:     b.offsets,
 		Delay:       b.losses.delay,
 		Refuses:     b.refusesLoss,
 		Preview:     b.previewLimits,

@@ -121,6 +121,33 @@ func TestShorterTimeOfTopicNeedsForce(t *testing.T) {
 	update("+reserve.time=7").is(protocol.Success, "")
 }
 
+func TestLossInLightQueuesNeedsForce(t *testing.T) {
+	t.Parallel()
+	c := newClock()
+	r := startWith(t, testConfig(t, refusingLoss, lightQueues), c.set)
+	parent := name("P")
+	update := func(attributes string) answer {
+		return r.call(protocol.UpdateAndCreateTopic, topicExt(parent, ext{"attributes": attributes}))
+	}
+	update("+message.type=LITE").is(protocol.Success, "")
+	group := r.group(func(c *protocol.SubscriptionGroupConfig) {
+		c.Attributes = map[string]string{"+lite.bind.topic": parent}
+	})
+	lite, light := protocol.LiteQueue(parent, "a"), "%LMQ%a"
+	for range 3 {
+		r.send(parent, "m", props("__LITE_TOPIC=a"))
+		r.send(r.topic(), "m", props("INNER_MULTI_DISPATCH="+light))
+	}
+	r.readable(light, 0, 3)
+	r.Probe().Offsets.Commit(lite, group, 0, 1)
+	r.Probe().Offsets.Commit(light, "%LMQ%reader", 0, 0)
+	c.pass(2 * time.Hour)
+	r.wantRefusal(update("+lite.topic.expiration=24"), group+" loses 2 unread")
+	update("+lite.topic.expiration=24h").is(protocol.Success, "")
+	a := r.call(protocol.UpdateBrokerConfig, nil, text("fileReservedTime=1")...)
+	r.wantRefusal(a, group+" loses 2 unread", "%LMQ%reader loses 3 unread")
+}
+
 func TestShorterChecksOfTransactionsNeedForce(t *testing.T) {
 	t.Parallel()
 	c := newClock()

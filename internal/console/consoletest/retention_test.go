@@ -59,3 +59,24 @@ func TestTopicPageShowsWhoHoldsTheLog(t *testing.T) {
 		t.Errorf("the page lacks the hold:\n%s", page)
 	}
 }
+
+func TestLossNeedsForce(t *testing.T) {
+	t.Parallel()
+	r := startWith(t, options{broker: func(c *broker.Config) { c.Loss.Refuse = true }})
+	r.must("POST", "/topics", map[string]any{"name": "pay"}, nil)
+	r.must("POST", "/groups", map[string]any{"name": "billing"}, nil)
+	r.must("POST", "/topics/pay/messages", map[string]any{"body": "m"}, nil)
+	r.must("PUT", "/groups/billing/offsets", map[string]any{"topic": "pay", "to": "beginning"}, nil)
+	needsForce := func(path string, change map[string]any) {
+		t.Helper()
+		status, text := r.call("PUT", path, change, nil)
+		if status != http.StatusConflict || !strings.Contains(text, "group billing loses 1 unread message") {
+			t.Errorf("%v: %d %s", change, status, text)
+		}
+		change["force"] = true
+		r.must("PUT", path, change, nil)
+	}
+	needsForce("/brokers/broker-a/settings", map[string]any{"key": "fileReservedTime", "value": "0"})
+	r.must("PUT", "/topics/pay", map[string]any{"retention": "1d"}, nil)
+	needsForce("/topics/pay", map[string]any{"retention": "default"})
+}

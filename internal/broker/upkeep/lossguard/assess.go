@@ -109,6 +109,7 @@ func (c *counter) count() {
 		for _, t := range all {
 			c.countTopic(t)
 		}
+		c.countLightQueues()
 		return
 	}
 	for name := range c.topics {
@@ -130,6 +131,18 @@ func (c *counter) countTopic(t *topic.Config) {
 				others := c.d.OtherGroups(group, s.Queue.Topic, s.Queue.QueueID, s.From, kept)
 				c.result.AddUnread(group, kept-s.From-others)
 			}
+		}
+	}
+}
+
+// countLightQueues counts the messages in the light message queues that belong to no topic.
+func (c *counter) countLightQueues() {
+	none := limitsOf(nil)
+	for o := range c.d.Offsets.LightOffsets("") {
+		first, end := c.d.Store.QueueRange(o.Queue, 0)
+		s := readers.Span{Queue: store.QueueName{Topic: o.Queue}, From: max(first, o.Committed), End: end}
+		if s.From < s.End {
+			c.result.AddUnread(o.Group, c.firstKept(span{s, c.d.Store}, none, none)-s.From)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/readers"
+	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/observe/events"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -22,12 +23,13 @@ import (
 
 // Deps holds the dependencies of a Guard.
 type Deps struct {
-	Logger *slog.Logger
-	Broker string // the name of this broker group
-	Store  *store.Store
-	Topics *topic.Table
-	Delay  *Delay
-	Peers  Peers
+	Logger  *slog.Logger
+	Broker  string // the name of this broker group
+	Store   *store.Store
+	Offsets *offset.Table
+	Topics  *topic.Table
+	Delay   *Delay
+	Peers   Peers
 	// Refuses returns Config.Refuse.
 	Refuses func() bool
 	// Preview returns the limits that this broker would have after a change of its settings. It skips invalid values.
