@@ -369,10 +369,10 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 			Handle: h.config.Unset,
 		},
 		{
-			Code:   protocol.AssessChange,
-			Name:   "assess change",
+			Code:   protocol.PreviewChange,
+			Name:   "preview change",
 			Access: router.Get.On(router.Cluster),
-			Handle: admin.AssessChange(b.losses.guard),
+			Handle: admin.PreviewChange(b.losses.guard),
 		},
 		{
 			Code:   protocol.GetSharedSettings,

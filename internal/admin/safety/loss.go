@@ -24,7 +24,7 @@ const (
 	Refused Kind = "refused" // the brokers make the change only if it is forced, see admin.Force
 )
 
-// Costs is what the masters of a target have answered about a change, see protocol.AssessChange. Java brokers and release
+// Costs is what the masters of a target have answered about a change, see protocol.PreviewChange. Java brokers and release
 // 1.2 do not answer, and nor does any broker without the right to read its settings. Guarded is true only if all masters
 // have answered so.
 type Costs struct {
@@ -39,7 +39,7 @@ func Assess(ctx context.Context, a *admin.Conn, t admin.Target, change *protocol
 	masters = slices.DeleteFunc(masters, func(b admin.Broker) bool { return b.Addr == "" })
 	body := javajson.Marshal(change, javajson.Standard)
 	answers, _ := admin.Each("assess the change", masters, func(b admin.Broker) (*protocol.Assessment, error) {
-		resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.AssessChange, Body: body})
+		resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.PreviewChange, Body: body})
 		if err != nil {
 			return nil, err
 		}

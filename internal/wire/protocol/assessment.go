@@ -9,9 +9,9 @@ import (
 	"slices"
 )
 
-// AssessChange asks a broker which of its unread messages a change would remove. It changes nothing. The body of the
+// PreviewChange asks a broker which of its unread messages a change would remove. It changes nothing. The body of the
 // request is a ProposedChange, and that of the response is an Assessment. Only Goddard has this request.
-const AssessChange int32 = 902170
+const PreviewChange int32 = 902170
 
 // ForceField is a header field of the requests that change settings or topics. With the value "true", the broker makes
 // the change even if that removes unread messages. Only Goddard has this field.

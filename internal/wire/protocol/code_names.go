@@ -242,7 +242,7 @@ var requestNames = map[int32]string{
 	GetLogHolds:                          "GET_LOG_HOLDS",
 	DeleteOffsets:                        "DELETE_OFFSETS",
 	PreviewDeleteOffsets:                 "PREVIEW_DELETE_OFFSETS",
-	AssessChange:                         "ASSESS_CHANGE",
+	PreviewChange:                        "PREVIEW_CHANGE",
 	ListReaders:                          "LIST_READERS",
 	GetGroupDemand:                       "GET_GROUP_DEMAND",
 	ReadAuditLog:                         "READ_AUDIT_LOG",

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Changes that could remove unread messages: ASSESS_CHANGE (902170, Goddard only), and the check of other requests.
+// Changes that could remove unread messages: PREVIEW_CHANGE (902170, Goddard only), and the check of other requests.
 
 package admin
 
@@ -20,8 +20,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// AssessChange returns the handler of protocol.AssessChange.
-func AssessChange(guard *lossguard.Guard) router.HandlerFunc {
+// PreviewChange returns the handler of protocol.PreviewChange.
+func PreviewChange(guard *lossguard.Guard) router.HandlerFunc {
 	return func(x *remoting.Exchange) (*remoting.Command, error) {
 		var change protocol.ProposedChange
 		if err := handler.DecodeBody(x, &change); err != nil {

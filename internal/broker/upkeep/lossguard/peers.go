@@ -138,7 +138,7 @@ func (p Peers) ask(ctx context.Context, addr string, body []byte) (*protocol.Ass
 	if addr == "" {
 		return nil, errors.New("the broker group has no master")
 	}
-	resp, err := p.Client.Call(ctx, addr, &remoting.Command{Code: protocol.AssessChange, Body: body})
+	resp, err := p.Client.Call(ctx, addr, &remoting.Command{Code: protocol.PreviewChange, Body: body})
 	if err != nil {
 		return nil, err
 	}
