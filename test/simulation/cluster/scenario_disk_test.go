@@ -9,9 +9,12 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
@@ -163,4 +166,58 @@ func TestFullFollowersFreeTheirDisks(t *testing.T) {
 		w.finishProducers()
 		w.eventually("no message is lost", func() error { return w.auditTopic(w.model.topics["bulk"]) })
 	})
+}
+
+// All disks fill up while a group is down. Its backlog outlasts a restart or a failover, and sends resume when the group
+// has consumed it.
+func TestBacklogHoldsTheLogOnFullDisks(t *testing.T) {
+	for _, shape := range []string{"single", "one-group"} {
+		scenario(t, shape+",safe-defaults", func(w *world) {
+			orders, filler := w.createTopic(topic{name: "orders"}), w.createTopic(topic{name: "filler"})
+			g := w.createGroup("billing", orders)
+			plan, err := groupadmin.PlanReset(w.ctx, w.admin(), everywhere, g.name, orders.name, nil, groupadmin.Position{})
+			w.must(err)
+			w.must(errOf(groupadmin.SetOffsets(w.ctx, w.admin(), plan)))
+			p, err := client.NewProducer(w.clientOptions())
+			w.must(err)
+			defer func() { _ = p.Close() }()
+			for range 20 {
+				w.must(w.plain(orders)(w.ctx, p, nil))
+			}
+			fill := func() error {
+				return errOf(p.Send(w.ctx, &client.Message{Topic: filler.name, Body: make([]byte, 1000)}))
+			}
+			for range 2000 {
+				w.must(fill())
+			}
+			refusalNamesGroup := func() error {
+				if err := fill(); !strings.Contains(fmt.Sprint(err), "goddard offset skip billing orders") {
+					return fmt.Errorf("the result of a send is %v", err)
+				}
+				return nil
+			}
+			w.inject(func() {
+				for _, s := range w.servers() {
+					s.Disk.Fill(3*s.Disk.UsedBytes(), 92)
+				}
+				w.sleep(5 * time.Second)
+				w.eventually("the refusal names the group", refusalNamesGroup)
+				master := w.servers()[0]
+				if clustered(w.shape) {
+					master = w.serverIn("master")
+				}
+				master.kill()
+				if !clustered(w.shape) {
+					master.start()
+					master.Disk.Fill(3*master.Disk.UsedBytes(), 92) // Each start gives the disk its usual size.
+				}
+				w.eventually("the next master names the group", refusalNamesGroup)
+				w.sleep(10 * time.Second)
+				w.pull(g, succeed)
+				w.startClients()
+				w.eventually("the group gets its backlog", func() error { return w.model.unconsumed(time.Now()) })
+				w.eventually("sends resume", fill)
+			})
+		})
+	}
 }
