@@ -133,7 +133,8 @@ func (h *SettingsHandler) Update(x *remoting.Exchange) (*remoting.Command, error
 			}
 			return h.Sharing.Settings.Define(ctx, values, !all)
 		},
-		execute: func() (*remoting.Command, error) { return h.execute(x, properties) },
+		execute:        func() (*remoting.Command, error) { return h.execute(x, properties, false) },
+		executeDecided: func() (*remoting.Command, error) { return h.execute(x, properties, true) },
 	}
 	request := settingsRequest(values, isForced(x))
 	return h.serveGuarded(x, change, request, always(request))
@@ -196,13 +197,17 @@ func (h *SettingsHandler) SetShared(values []config.KV) (refused []string) {
 	return refused
 }
 
-// execute changes settings of this broker for a request.
-func (h *SettingsHandler) execute(x *remoting.Exchange, properties []config.Property) (*remoting.Command, error) {
+// execute changes settings of this broker for a request. If the request is decided, it leaves out the values that a
+// later decision has replaced, because a slow broker may execute a request long after the tool has given up.
+func (h *SettingsHandler) execute(x *remoting.Exchange, properties []config.Property, decided bool) (*remoting.Command, error) {
 	if err := h.Sharing.Settings.Follow(h.SetShared); err != nil { // an older shared value must not follow this change
 		h.Logger.Error("cannot save the settings of the cluster", "err", err)
 	}
 	h.Sharing.Settings.Lock()
 	defer h.Sharing.Settings.Unlock()
+	if decided {
+		properties = h.Sharing.Settings.WithoutReplaced(properties)
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	u := h.setLocked(properties, x.Conn.RemoteAddr())

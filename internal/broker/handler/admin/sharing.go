@@ -67,7 +67,9 @@ type scoped struct {
 	await func(ctx context.Context, p metadata.Position) error
 	// execute makes the change at this broker only.
 	execute func() (*remoting.Command, error)
-	timeout time.Duration // of decide; 0: decideTimeout
+	// executeDecided replaces execute once the metadata has the decision, and perhaps later ones. It may be nil.
+	executeDecided func() (*remoting.Command, error)
+	timeout        time.Duration // of decide; 0: decideTimeout
 	// contended is true if the change needs a decision even if it is only for this broker. await must then be set.
 	contended bool
 }
@@ -98,6 +100,8 @@ func (s *Sharing) serve(x *remoting.Exchange, change scoped) (*remoting.Command,
 		switch err := await(ctx, metadata.ParsePosition(scope.Decided)); {
 		case err == nil && change.await != nil:
 			return handler.OK, nil
+		case err == nil && change.executeDecided != nil:
+			return change.executeDecided()
 		case errors.As(err, new(failedChange)):
 			return nil, errors.Unwrap(err)
 		case errors.Is(err, metasync.ErrRemoved), errors.Is(err, metasync.ErrOverruled):

@@ -116,6 +116,15 @@ func (s *Settings) desired() map[string]metadata.Setting {
 	return values
 }
 
+// WithoutReplaced returns the properties of a decided change, except those whose shared value is another one by now.
+func (s *Settings) WithoutReplaced(properties []config.Property) []config.Property {
+	desired := s.desired()
+	return slices.DeleteFunc(slices.Clone(properties), func(p config.Property) bool {
+		shared, found := desired[p.Key]
+		return found && shared.Value != strings.TrimSpace(p.Value)
+	})
+}
+
 // Follow passes the shared values that are new to set, and saves them. set changes the settings of the broker, and returns the keys of those
 // that it has not accepted. A broker without controllers has shared values only from a backup, and they replace none of its own.
 func (s *Settings) Follow(set func([]config.KV) (refused []string)) error {
