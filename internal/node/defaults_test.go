@@ -17,6 +17,12 @@ var ownKeys = map[string]string{
 	"mappedHost":                "servers must not use a forwarded port",
 	"mappedPort":                "a restart must not bind a forwarded port",
 
+	"defaultSettings":      "a new cluster has safe defaults",
+	"failUnconfirmedSends": "Java producers get no exception for a message that is not safe",
+	"holdUnreadMessages":   "a full disk must not remove unread messages",
+	"unreadReservedTime":   "unread messages outlast the default retention",
+	"memberExpirySeconds":  "how long a member of a broadcasting group keeps its place",
+
 	"dedupMaxIds":                      "the memory of deduplication windows must have a limit",
 	"allowSendWithoutWait":             "some clients send WAIT=false unasked",
 	"maxOpenTransactions":              "one producer could begin transactions without end",
