@@ -13,7 +13,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/replica/isolation"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -50,11 +49,8 @@ func (b *Broker) createIsolation(context.Context, *Deps) error {
 // the master, which would mix them. A master also raises the data format, so that no such server can join afterwards.
 // checkUpgradeFor may block.
 func (b *Broker) checkUpgradeFor(setting config.KV) error {
-	if setting.Key == safedefaults.Marker {
-		return b.checkUpgradeForDefaults(setting)
-	}
 	if setting.Key != namespace.Setting {
-		return nil
+		return b.checkUpgradeForDefaults(setting)
 	}
 	next := *b.cfg.Load()
 	wasEnabled := next.Topics.Namespaces

@@ -145,17 +145,24 @@ func (b *Broker) unsharedSettings() (map[string]string, error) {
 	return changed, err
 }
 
-// checkUpgradeForDefaults returns an error if a setting would turn on the safe defaults while a server of version 1.2
-// can still become the master, which would ignore them. It may block.
+// checkUpgradeForDefaults returns an error if a setting would get a value of the safe defaults while a server of version
+// 1.2 can still run on the data. It would ignore the marker, and refuse the other values. The check may block.
 func (b *Broker) checkUpgradeForDefaults(setting config.KV) error {
-	next := *b.cfg.Load()
-	before := next.Defaults
+	before := b.cfg.Load()
+	next := *before
 	_, _ = config.Set(&next, setting.Key, setting.Value) // the caller reports an invalid value
-	if before == safedefaults.Safe || next.Defaults != safedefaults.Safe {
+	var action string
+	switch {
+	case before.Defaults != safedefaults.Safe && next.Defaults == safedefaults.Safe:
+		action = "adopt the safe defaults"
+	case before.Replication.MinInSync != 0 && next.Replication.MinInSync == 0,
+		before.Transactions.CheckMax != 0 && next.Transactions.CheckMax == 0:
+		action = "set " + setting.Key + "=0"
+	default:
 		return nil
 	}
 	if err := b.requireFinished(dataformat.V8); err != nil {
-		return protocol.Errorf(protocol.IllegalOperation, "cannot adopt the safe defaults yet: %v", err)
+		return protocol.Errorf(protocol.IllegalOperation, "cannot %s yet: %v", action, err)
 	}
 	return nil
 }

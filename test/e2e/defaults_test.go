@@ -78,6 +78,8 @@ func TestAdoptSafeDefaultsAfterUpgrade(t *testing.T) {
 		master.awaitOutput(true, slave.broker, "cluster", "defaults", "describe")
 		master.awaitOutput(false, "the upgrade is not finished", "cluster", "defaults", "adopt")
 		master.awaitOutput(false, "the upgrade is not finished", "config", "set", "defaultSettings=safe")
+		master.awaitOutput(false, "the upgrade is not finished", "config", "set", "minInSyncReplicas=0")
+		master.awaitOutput(false, "the upgrade is not finished", "config", "set", "transactionCheckMax=0")
 		awaitDefaults(t, "rocketmq", master, slave)
 		master.awaitOutput(true, "is in use", finishUpgrade...)
 		master.awaitOutput(true, "has the safe defaults", "cluster", "defaults", "adopt")
