@@ -259,6 +259,9 @@ func (j *joiner) create(others []protocol.ControllerJoinResponse) error {
 		return err
 	}
 	j.log.Info("creating a cluster", "cluster", j.cfg.Cluster, "addr", j.view.addr, events.Cluster.Attr())
+	if s.Metadata != nil {
+		j.log.Info(sharingBegins)
+	}
 	return j.storage.install(&raftpb.Snapshot{Data: b, Metadata: &raftpb.SnapshotMetadata{
 		Index: new(uint64(1)), Term: new(uint64(1)), ConfState: &raftpb.ConfState{Voters: []uint64{id}},
 	}}, &raftpb.HardState{Term: new(uint64(1)), Commit: new(uint64(1))})

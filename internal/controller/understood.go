@@ -60,6 +60,10 @@ func (up *upgrades) checkJoiningFormat(q *protocol.ControllerJoinRequest) error 
 		up.requiredFormat(), q.Addr)
 }
 
+// sharingBegins is logged when the table of the metadata is created. The manual tells operators to look for it.
+const sharingBegins = "the servers of the cluster now share topics, groups and settings; " +
+	"older versions of Goddard cannot join any more"
+
 // beginMetadata creates the table as soon as all controllers understand it. The leader calls it at each tick.
 func (up *upgrades) beginMetadata(now time.Time) {
 	if up.view.state.Metadata != nil || up.beginning || up.membership.isChanging(now) {
@@ -77,8 +81,7 @@ func (up *upgrades) beginMetadata(now time.Time) {
 	up.proposer.propose(Event{Metadata: &ChangeMetadata{}}, func(r Result) {
 		if up.beginning = false; r.Err == nil {
 			up.membership.endChange()
-			up.log.Info("the servers of the cluster now share topics, groups and settings; " +
-				"older versions of Goddard cannot join any more")
+			up.log.Info(sharingBegins)
 		}
 	})
 }
