@@ -241,6 +241,8 @@ var cases = []tableCase{{
 	kept:   shows("true", func(s *subject) string { return s.mentions("timerMaxDelaySec=900000", protocol.GetBrokerConfig, nil) }),
 	except: map[trait]string{deletes: "a setting belongs to no topic or group"},
 }, {
+	table: "holds of the log", stateless: "they are computed from the offsets at each question",
+}, {
 	table: "closed queues", stateless: "they are an attribute of their topic",
 }, {
 	table: "set of defaults", unlisted: "it is one of the settings of the data, and selects the defaults of others", alone: true,
