@@ -7,7 +7,6 @@ import (
 	"context"
 	"strings"
 
-	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -99,7 +98,7 @@ func (a *Conn) SettingsAt(ctx context.Context, s SettingsServer) (map[string]str
 func (a *Conn) settingsAt(ctx context.Context, s SettingsServer) (Settings, error) {
 	req := &remoting.Command{Code: s.Get}
 	if s.Get == protocol.GetBrokerConfig {
-		req.Fields.Add(safedefaults.OriginsField, "true")
+		req.Fields.Add(protocol.SettingOriginsField, "true")
 	}
 	resp, err := a.Ask(ctx, s.Addr, req)
 	if err != nil {
@@ -113,9 +112,9 @@ func (a *Conn) settingsAt(ctx context.Context, s SettingsServer) (Settings, erro
 	}
 	origins := map[string]string{}
 	for field, origin := range map[string]string{
-		safedefaults.OwnField:       OriginSet,
-		safedefaults.InheritedField: OriginInherited,
-		safedefaults.SafeField:      OriginSafe,
+		protocol.OwnSettingsField:       OriginSet,
+		protocol.InheritedSettingsField: OriginInherited,
+		protocol.SafeSettingsField:      OriginSafe,
 	} {
 		for key := range strings.FieldsSeq(resp.Fields.Text(field)) {
 			origins[key] = origin

@@ -52,13 +52,13 @@ func (s *Settings[T]) Component() state.Component {
 
 // AddOrigins adds the fields to a response to GET_BROKER_CONFIG that its request asks for.
 func (s *Settings[T]) AddOrigins(req, resp *remoting.Command) {
-	if _, asked := req.Fields.Get(safedefaults.OriginsField); asked {
+	if _, asked := req.Fields.Get(protocol.SettingOriginsField); asked {
 		c := s.current()
-		resp.Fields.Add(safedefaults.OwnField, strings.Join(c.Own, " "))
-		resp.Fields.Add(safedefaults.RemovedField, strings.Join(c.Removed, " "))
+		resp.Fields.Add(protocol.OwnSettingsField, strings.Join(c.Own, " "))
+		resp.Fields.Add(protocol.RemovedSettingsField, strings.Join(c.Removed, " "))
 		inherited, safe := s.origins(c)
-		resp.Fields.Add(safedefaults.InheritedField, strings.Join(inherited, " "))
-		resp.Fields.Add(safedefaults.SafeField, strings.Join(safe, " "))
+		resp.Fields.Add(protocol.InheritedSettingsField, strings.Join(inherited, " "))
+		resp.Fields.Add(protocol.SafeSettingsField, strings.Join(safe, " "))
 	}
 }
 
@@ -179,17 +179,17 @@ func (s *Settings[T]) resetRemoved(ctx context.Context) {
 	group := s.current()
 	for _, call := range members {
 		req := &remoting.Command{Code: protocol.GetBrokerConfig}
-		req.Fields.Add(safedefaults.OriginsField, "true")
+		req.Fields.Add(protocol.SettingOriginsField, "true")
 		resp, err := call(ctx, requestTimeout, req)
 		if err != nil {
 			return
 		}
-		own, known := resp.Fields.Get(safedefaults.OwnField)
+		own, known := resp.Fields.Get(protocol.OwnSettingsField)
 		if !known { // a Java broker or an earlier release
 			return
 		}
 		group.Own = append(group.Own, strings.Fields(string(own))...)
-		group.Removed = append(group.Removed, strings.Fields(resp.Fields.Text(safedefaults.RemovedField))...)
+		group.Removed = append(group.Removed, strings.Fields(resp.Fields.Text(protocol.RemovedSettingsField))...)
 	}
 	s.update(func() {
 		for _, key := range inheritedKeys(group) {
