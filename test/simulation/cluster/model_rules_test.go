@@ -30,11 +30,12 @@ func newRule(name, quote string) *rule {
 // Why a message may be missing.
 var (
 	ruleAge = newRule("age",
-		"A message expires before it is consumed.")
+		"A message expires before it is consumed. With the safe defaults, that takes 14 days, "+
+			"unless you have set a retention time or the disk fills up.")
 	ruleFullDisk = newRule("forced cleaning",
-		"So does a full disk, if no group holds them.")
+		"A size limit that you have set removes unexpired messages. So does a full disk, if no group holds them.")
 	ruleGivenUp = newRule("transaction given up",
-		"A transaction stays undecided for 15 checks or for `fileReservedTime`.")
+		"A transaction stays undecided for `fileReservedTime`, or with RocketMQ's defaults for 15 checks.")
 	ruleReplaced = newRule("compaction",
 		"Compaction removes a message whose key has a newer one.")
 	ruleRecalled = newRule("recall",

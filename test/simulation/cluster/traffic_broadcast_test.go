@@ -25,7 +25,8 @@ var _ = register(feature{
 
 var (
 	ruleDeparted = newRule("departed member",
-		"Retention and the removal of queues do not wait for a departed member of `deliver.to=all`.")
+		"`goddard topic shrink`, `goddard broker drain` and retention with RocketMQ's defaults do not wait "+
+			"for a departed member of `deliver.to=all`.")
 	ruleEarlyRestart = newRule("restart of a present member",
 		"A member of `deliver.to=all` restarts before the broker has noticed its end.")
 )
