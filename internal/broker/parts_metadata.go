@@ -172,9 +172,10 @@ func (b *Broker) openAgreements(_ context.Context, d *Deps) error {
 	cfg := b.cfg.Load()
 	const file = "agreed.json"
 	agreed := metasync.OpenAgreements(d.FS, filepath.Join(cfg.Store.Root, "config", file), b.log, b.state.AllowJournal)
+	messages := metasyncLog{b.store, b.state}
 	b.sharing.Master = metasync.NewMaster(metasync.Deps{
 		Logger: b.log, Store: d.Metadata, Cluster: cfg.Identity.Cluster, Group: cfg.Identity.Name, Controlled: cfg.Replication.Controller,
-		Topics: b.topics, Groups: b.groups, Agreements: agreed, Log: metasyncLog{b.store, b.state}, Record: b.state.OptionalRecorder(metasync.Kind), Import: b.sharing.Settings.Import,
+		Topics: b.topics, Groups: b.groups, Agreements: agreed, Log: messages, Record: b.state.OptionalRecorder(metasync.Kind), Import: b.sharing.Settings.Import,
 		Admit: b.limits.Admit,
 		Save: func() error {
 			if !b.state.Replayed() {
@@ -183,9 +184,7 @@ func (b *Broker) openAgreements(_ context.Context, d *Deps) error {
 			if b.state.WaitCommitted() == nil {
 				return nil
 			}
-			committed := make(chan error, 1) // the slaves may have been late only
-			b.state.Barrier(func(err error) { committed <- err })
-			return <-committed
+			return messages.WaitCommitted() // the slaves may have been late only
 		},
 		RemoveTopics: func(names []string) error { return b.newTopicHandler().RemoveAll(names...) },
 		RemoveGroup:  func(name string, offsets bool) error { return b.canary.RemoveGroup(name, offsets) },
@@ -206,6 +205,13 @@ func (b *Broker) openAgreements(_ context.Context, d *Deps) error {
 type metasyncLog struct {
 	*store.Store
 	state *state.State
+}
+
+// WaitCommitted implements metasync.Log.
+func (l metasyncLog) WaitCommitted() error {
+	committed := make(chan error, 1)
+	l.state.Barrier(func(err error) { committed <- err })
+	return <-committed
 }
 
 // HideBefore also reaches the messages that tables keep outside the log.

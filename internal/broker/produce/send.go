@@ -192,6 +192,9 @@ func (h *Sender) check(s *sending) (*topic.Config, error) {
 	if protocol.IsNotSendable(name) || name == protocol.TopicWheelTimer || name == store.StateTopic {
 		return nil, protocol.SendForbidden(name)
 	}
+	if err := h.d.Topics.SendRefusal(name); err != nil {
+		return nil, err
+	}
 	if t == nil {
 		// Do not auto-create the topic if the request names another broker. Such a request may come from a client with
 		// an outdated route. Its message would be stored on a broker where no consumer looks for it.

@@ -25,6 +25,8 @@ type Log interface {
 	LogRange() (begin, end int64)
 	EachRecord(from int64, use func(*message.Record) bool) error
 	HideBefore(topic string, physicalOffset int64)
+	// WaitCommitted blocks until all messages that were appended so far are committed, so that EachRecord finds them.
+	WaitCommitted() error
 }
 
 // lateDeletion is the deletion of a topic, or of a consumer group with its retry topic.
@@ -53,11 +55,12 @@ func (m *Master) lateDeletions(deleted []*compared) map[string]*lateDeletion {
 	return late
 }
 
-// spare keeps those of some deleted items that have messages which may have been sent after their deletion. It returns the others.
-func (m *Master) spare(deleted []*compared) ([]*compared, error) {
+// removeUnused removes deleted items, and returns them. It keeps those that have messages which may have been sent
+// after their deletion.
+func (m *Master) removeUnused(deleted []*compared) ([]*compared, error) {
 	late := m.lateDeletions(deleted)
 	if len(late) == 0 {
-		return deleted, nil
+		return deleted, m.remove(deleted)
 	}
 	begin, end := m.d.Log.LogRange()
 	tiered := m.d.Topics.Tiered()
@@ -69,7 +72,9 @@ func (m *Master) spare(deleted []*compared) ([]*compared, error) {
 		return nil, err
 	}
 	// A message that arrives between the search and the removal would be lost. So sends are refused, and the rest of the log is searched.
-	if err := m.refuseSends(late); err != nil {
+	acceptSends := m.d.Topics.RefuseSends(unusedTopics(late))
+	defer acceptSends()
+	if err := m.d.Log.WaitCommitted(); err != nil {
 		return nil, err
 	}
 	if err := m.findUse(late, end); err != nil {
@@ -84,7 +89,8 @@ func (m *Master) spare(deleted []*compared) ([]*compared, error) {
 			}
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(deleted), func(c *compared) bool { return kept[c] }), nil
+	unused := slices.DeleteFunc(slices.Clone(deleted), func(c *compared) bool { return kept[c] })
+	return unused, m.remove(unused)
 }
 
 // compacted reports whether a topic is compacted, so that its messages outlive the log.
@@ -124,17 +130,14 @@ func (m *Master) findUse(late map[string]*lateDeletion, begin int64) error {
 	return nil
 }
 
-// refuseSends takes the permission to write from the topics that are about to be removed. The change is behind their messages in the log.
-func (m *Master) refuseSends(late map[string]*lateDeletion) error {
-	var list []topic.Replacement
-	for _, d := range late {
+// unusedTopics returns the names of the topics that are about to be removed.
+func unusedTopics(late map[string]*lateDeletion) (names []string) {
+	for name, d := range late {
 		if !d.used && d.topic != nil {
-			next := d.topic.Clone()
-			next.Perm &^= protocol.PermWrite
-			list = append(list, topic.Replacement{Old: d.topic, New: next})
+			names = append(names, name)
 		}
 	}
-	return m.d.Topics.Swap(list)
+	return names
 }
 
 // keep makes a deleted item the new one of its name. The queues of a topic continue, and stay readable also if the new topic has fewer.

@@ -81,6 +81,16 @@ type memoryLog struct {
 	records []message.Record
 	start   int64
 	scanned func() // is called after the first search
+
+	// unconfirmed makes the next wait for the slaves fail.
+	unconfirmed atomic.Bool
+}
+
+func (l *memoryLog) WaitCommitted() error {
+	if l.unconfirmed.Swap(false) {
+		return errors.New("the slaves do not answer")
+	}
+	return nil
 }
 
 func (l *memoryLog) LogRange() (begin, end int64) { return 0, l.LogEnd() }
@@ -144,7 +154,7 @@ func newRig(t *testing.T) *rig {
 	dir, logger := t.TempDir(), slog.New(slog.DiscardHandler)
 	topics, err := topic.Open(topic.Options{Path: filepath.Join(dir, "topics.json"), Logger: logger, Cluster: "C", Broker: "a"})
 	r.check(err)
-	topics.SetHooks(topic.Hooks{LogEnd: r.log.LogEnd})
+	topics.SetHooks(topic.Hooks{LogEnd: r.log.LogEnd, Committed: r.log.WaitCommitted})
 	groups, err := group.Open(group.Options{FS: vfs.OS, Path: filepath.Join(dir, "groups.json"), Logger: logger})
 	r.check(err)
 	r.deps = Deps{
@@ -230,6 +240,8 @@ func (r *rig) do(step string) {
 		r.change(metadata.Change{Imports: []metadata.Entry{{Kind: metadata.Topics, Key: "t", Value: creation(4).Value, DeletedAt: 1, Origin: metadata.Origin{Source: "first", Revision: 9}}}})
 	case "racing":
 		r.racing.Store(true)
+	case "unconfirmed":
+		r.log.unconfirmed.Store(true)
 	case "timed":
 		r.log.store(protocol.TopicWheelTimer, step)
 	default:
@@ -258,6 +270,9 @@ func TestDeletionRemovesOnlyWhatWasStoredWithCurrentMetadata(t *testing.T) {
 		"the group was stopped":               {"last stop delete start", gone},
 		"deleted during a cut":                {"last cut wait delete heal", gone},
 		"deleted during a cut, and used":      {"cut wait delete new heal", "new"},
+		"used while the removal fails":        {"cut wait delete racing unconfirmed heal", "racing"},
+		"used, and the next master goes on":   {"cut wait delete racing unconfirmed heal stop start", "racing"},
+		"the removal fails once":              {"cut wait delete unconfirmed heal", gone},
 		"deleted again after the cut":         {"cut wait delete create new heal wait delete", gone},
 		"the request of the tool is late":     {"delete create new request", "new"},
 		"the request of the tool has to wait": {"delete delayed-request new", "new"},
@@ -283,12 +298,39 @@ func TestDeletionRemovesOnlyWhatWasStoredWithCurrentMetadata(t *testing.T) {
 						t.Errorf("the topic has the settings %+v", c.TopicConfig)
 					}
 				}
+				r.check(r.deps.Topics.SendRefusal("t"))
 				if strings.Join(got, " ") != tt.want {
 					t.Errorf("got %q, want %q", got, tt.want)
 				}
 			})
 		})
 	}
+}
+
+func TestLateDeletionRefusesSendsFromItsLastSearchToTheRemoval(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		for step := range strings.FieldsSeq("create old wait stop delete") {
+			r.do(step)
+		}
+		var atSearch, atRemoval error
+		r.log.scanned = func() { atSearch = r.deps.Topics.SendRefusal("t") }
+		remove := r.deps.RemoveTopics
+		r.deps.RemoveTopics = func(names []string) error {
+			atRemoval = r.deps.Topics.SendRefusal("t")
+			if atSearch == nil {
+				t.Error("sends were accepted during the last search")
+			}
+			return remove(names)
+		}
+		for step := range strings.FieldsSeq("start wait stop") {
+			r.do(step)
+		}
+		if atRemoval == nil {
+			t.Error("sends were accepted during the removal")
+		}
+	})
 }
 
 func TestIdleMasterWritesNoMarkers(t *testing.T) {

@@ -359,10 +359,7 @@ func (m *Master) follow(items []item) (toReport []*compared, err error) {
 	defer m.rounds.Unlock()
 	by := m.sort(items)
 	if deleted := by[remove]; len(deleted) > 0 {
-		unused, err := m.spare(deleted)
-		if err == nil {
-			err = m.remove(unused)
-		}
+		unused, err := m.removeUnused(deleted)
 		if err != nil {
 			return nil, err
 		}

@@ -94,6 +94,8 @@ type Table struct {
 
 	retention atomic.Pointer[retentionTimes] // the cached result of retentionTimes
 
+	refused atomic.Pointer[map[string]bool] // the names that RefuseSends was called with, or nil
+
 	// mu is held during each change of a topic, so that names, version and journal agree. Follow two rules:
 	//   - Hold mu while you make the change in memory and append it to the journal. The journal then has the changes in
 	//     the order in which they were made.
