@@ -11,6 +11,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/readers"
 	"github.com/goddard-mq/goddard/internal/broker/handler"
 	"github.com/goddard-mq/goddard/internal/broker/replica/role"
+	"github.com/goddard-mq/goddard/internal/broker/table/nametable"
 	"github.com/goddard-mq/goddard/internal/observe/events"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -61,6 +62,8 @@ func (h *ResetHandler) checkDelete(req *protocol.DeleteOffsetsHeader) error {
 	switch {
 	case !h.Role.Leads():
 		return role.ErrFollower
+	case !nametable.ValidGroup(req.Group):
+		return refuse("no group can have this name")
 	case handler.IsBrokerGroup(req.Group):
 		return handler.ErrBrokerGroup
 	case h.Topics.Get(req.Topic) == nil:
