@@ -100,3 +100,28 @@ func TestLateHeartbeatTellsWhenAClientHasSubscribed(t *testing.T) {
 		})
 	}
 }
+
+func TestStartInAnEmptyQueueOutlastsTheMemberThatHasAsked(t *testing.T) {
+	for name, row := range map[string]struct {
+		kind protocol.ConsumeType
+		want string
+	}{
+		"push consumer":                      {protocol.ConsumePassively, "0"},
+		"pull consumer with its own offsets": {protocol.ConsumeActively, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runFrom(t, recently, func(r *release) {
+				r.createTopic("empty")
+				m := r.member("listener", "1")
+				m.topic = "empty"
+				m.version = time.Now().UnixMilli()
+				m.data.ConsumeType = row.kind
+				m.subscribe("*")
+				r.is(r.start("listener", m.topic), "0")
+				m.leave()
+				r.sends(m.topic, "a1")
+				r.is(r.start("listener", m.topic), row.want)
+			})
+		})
+	}
+}

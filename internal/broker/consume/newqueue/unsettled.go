@@ -101,7 +101,28 @@ func (s *Starter) MayBlock(name, group string) bool {
 
 // StartOffset is called for a group that had no offset in a queue. It returns where the group starts, or false if the
 // group is new and may choose. If the topic is unsettled, it waits for up to answerWait. It may read from disk.
+//
+// It also stores the offset. A client takes the answer for a stored offset, and commits nothing until it has consumed a
+// message. If it crashed before that, the next owner of the queue would start at the end.
 func (s *Starter) StartOffset(name, group string, queue int32) (int64, bool) {
+	at, ok := s.chooseStart(name, group, queue)
+	if ok && s.mayStore(name, group, queue) {
+		s.d.Offsets.Start(name, group, queue, at)
+	}
+	return at, ok
+}
+
+// mayStore reports whether the broker may store the first offset of a group in a queue, in place of a member.
+func (s *Starter) mayStore(name, group string, queue int32) bool {
+	c := s.d.Topics.Get(name)
+	if c == nil || protocol.IsLMQ(name) || queue < 0 || queue >= c.ReadQueueNums {
+		return false
+	}
+	return s.d.State.Leads() && s.d.Refusal() == nil && s.commitsHere(group) && s.mayStart(c, group)
+}
+
+// chooseStart returns the result of StartOffset, and stores nothing.
+func (s *Starter) chooseStart(name, group string, queue int32) (int64, bool) {
 	u := s.find(name)
 	if u != nil {
 		<-u.asked.Done()
@@ -224,11 +245,17 @@ func (s *Starter) enroll(c *topic.Config, u *unsettled, all []protocol.TopicMemb
 	return changed, err
 }
 
+// mayStart reports whether a group may get offsets in a topic. A lite group reads no queue of its parent topic, and
+// starts at the beginning of each new lite topic.
+func (s *Starter) mayStart(c *topic.Config, group string) bool {
+	g := s.d.Groups.Get(group)
+	return s.mayRead(group) && (g == nil || g.LiteParent() != c.TopicName)
+}
+
 // start puts groups at the beginning of the queues in which they have no offset, and reports whether there were any.
 func (s *Starter) start(c *topic.Config, groups []string) (changed bool) {
 	for _, group := range groups {
-		// A lite group reads no queue of the topic itself, and starts at the beginning of each new lite topic.
-		if g := s.d.Groups.Get(group); !s.mayRead(group) || (g != nil && g.LiteParent() == c.TopicName) {
+		if !s.mayStart(c, group) {
 			continue
 		}
 		for id := range min(c.ReadQueueNums, protocol.MaxQueues) {
