@@ -137,24 +137,38 @@ func TestMessageWaitsForTheConsumerWithTheNewFilter(t *testing.T) {
 		virtual.Run(t, name, func(t *testing.T) {
 			r := start(t, options{brokers: 2, broker: func(c *broker.Config) { c.Filter.RolloutTimeout = time.Hour }})
 			r.topic("T", 1, "")
-			subscribe := func(tags string) (*client, *pb.ReceiveMessageRequest) {
-				c := r.connect()
-				settings, req := consumerOf("G", "T"), receiveOf("T", time.Hour)
-				req.AutoRenew = push
-				req.FilterExpression = &pb.FilterExpression{Type: pb.FilterType_TAG, Expression: tags}
-				settings.GetSubscription().Subscriptions[0].Expression = req.FilterExpression
+			// A push consumer reads only the broker that its request names, so there is a request for each broker.
+			subscribe := func(tags string) (c *client, requests []*pb.ReceiveMessageRequest) {
+				c = r.connect()
+				filter := &pb.FilterExpression{Type: pb.FilterType_TAG, Expression: tags}
+				settings := consumerOf("G", "T")
+				settings.GetSubscription().Subscriptions[0].Expression = filter
 				c.settings(settings)
-				expect(t, pb.Code_MESSAGE_NOT_FOUND, c.receive(req))
-				return c, req
+				for _, name := range []string{"broker-a", "broker-b"} {
+					req := receiveOf("T", time.Hour)
+					req.MessageQueue.Broker.Name = name
+					req.AutoRenew = push
+					req.FilterExpression = filter
+					req.BatchSize = 1
+					expect(t, pb.Code_MESSAGE_NOT_FOUND, c.receive(req))
+					requests = append(requests, req)
+				}
+				return c, requests
 			}
 			old, ofOld := subscribe("paid")
 			wider, ofWider := subscribe("paid || refunded")
 			time.Sleep(time.Second)
-			old.send(newMessage("T", "refund", tagged("refunded")))
-			for range 5 {
-				expect(t, pb.Code_MESSAGE_NOT_FOUND, old.receive(ofOld))
+			for range r.brokers { // The endpoint sends to the brokers in turn, and begins with a random one.
+				old.send(newMessage("T", "refund", tagged("refunded")))
 			}
-			wider.take(1, ofWider)
+			for range 5 {
+				for _, req := range ofOld {
+					expect(t, pb.Code_MESSAGE_NOT_FOUND, old.receive(req))
+				}
+			}
+			for _, req := range ofWider {
+				wider.take(1, req)
+			}
 		})
 	}
 }
