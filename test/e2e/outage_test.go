@@ -47,7 +47,7 @@ func testOutageIsNamedOnce(t *testing.T) {
 		t.Errorf("exit code %d, want 1 with a line for the cause and one for the remedy:\n%s", r.code, r.err)
 	}
 
-	if r := run(t, "", "config", "set", "fileReservedTime=100", "-n", left.nameServer); r.code != 1 || !strings.Contains(r.err, "repeat it when the controllers have a leader") {
+	if r := run(t, "", "config", "set", "dedupMaxIds=100000", "-n", left.nameServer); r.code != 1 || !strings.Contains(r.err, "repeat it when the controllers have a leader") {
 		t.Errorf("config set without a majority: %+v", r)
 	}
 
