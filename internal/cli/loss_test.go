@@ -29,6 +29,11 @@ func TestCommandsThatCouldRemoveUnreadMessages(t *testing.T) {
 		{"seconds", "config set transactionCheckInterval=300", exitOK, `.*`, "take only 10.5s"},
 		{"minutes", "topic create chat -a message.type=LITE -a lite.topic.expiration=24", exitOK, `.*`, "deleted after 24m"},
 		{"no retries", "group update billing --retry-queues 0", exitOK, `.*`, "failed messages are dropped"},
+		{"fewer queues by trial", "topic update orders --queues 1 --dry-run", exitOK, `.*`, "stay readable until they are consumed"},
+		{"fewer queues by force", "topic update orders --queues 1 --force", exitOK, `.*`,
+			"hides 2 unread messages. To undo that, run 'goddard topic update orders --read-queues 2'"},
+		{"undo", "topic update orders --read-queues 2", exitOK, `.*`, ""},
+		{"as before", "topic update orders --queues 2", exitOK, `.*`, ""},
 		{"fewer queues", "topic update orders --queues 1", exitOK, `.*`, "all 2 queues stay readable"},
 		{"--force", "config set fileReservedTime=0 --force", exitOK, `.*was 48\n`, ""},
 		{"its own time", "topic update orders --retention 1d", exitOK, `.*`, ""},
@@ -54,6 +59,19 @@ func TestCommandsThatCouldRemoveUnreadMessages(t *testing.T) {
 		{"its own time again", "topic update orders --retention 1d", exitOK, `.*`, ""},
 		{"--yes", "topic update orders --retention default --yes", exitOK, `.*`, loss},
 		{"a deletion", "topic delete orders", exitOK, `.*`, "topic orders has 4 unread messages"},
+	} {
+		s.run(t, c, "")
+	}
+}
+
+func TestWarningsWithTheSafeDefaults(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, testcluster.Config{})
+	must(t, c, "", "cluster", "defaults", "adopt")
+	for _, s := range []invocation{
+		{"a trial", "cluster defaults revert --dry-run", exitOK, `These brokers would.*`, "brokers delete messages that are older than"},
+		{"early cleaning", "config set diskSpaceCleanForciblyRatio=30", exitOK, `.*`, "except unexpired ones that a group holds"},
+		{"a low level of refusal", "config set diskSpaceWarningLevelRatio=9", exitOK, `.*`, "refuse all sends while their disk is more than 35 % full"},
 	} {
 		s.run(t, c, "")
 	}

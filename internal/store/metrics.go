@@ -166,9 +166,7 @@ func (c collector) Describe(out chan<- *prometheus.Desc) {
 
 func (c collector) Collect(out chan<- prometheus.Metric) {
 	info := c.s.Info()
-	if info.Writable == nil {
-		info.Writable = c.s.deps.Group.Refusal()
-	}
+	info.Writable = c.s.SendRefusal()
 	for _, m := range metrics {
 		out <- prometheus.MustNewConstMetric(m.desc, m.kind, m.value(&info))
 	}

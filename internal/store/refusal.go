@@ -33,6 +33,14 @@ func (a *appender) Writable() error {
 	return nil
 }
 
+// SendRefusal is like Writable, but also returns the reasons of the broker group, such as a lack of replicas.
+func (s *Store) SendRefusal() error {
+	if err := s.Writable(); err != nil {
+		return err
+	}
+	return s.deps.Group.Refusal()
+}
+
 // AcceptCopies makes the store accept state records and messages with Copy although it refuses others, until end is called. The caller is
 // moving messages out of a log file, which frees more space than it takes.
 func (a *appender) AcceptCopies() (end func()) {

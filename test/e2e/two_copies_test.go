@@ -39,6 +39,10 @@ func testSafeDefaultsNeedTwoCopies(t *testing.T) {
 	accepts()
 	followers[1].kill()
 	refuses()
+	master.awaitOutput(false, "Broker groups that accept no messages: 1 of 1", "cluster", "describe")
+	if master.metric(`goddard_store_writable{cluster="DefaultCluster",node_id="broker-a",node_type="broker"}`) != 0 {
+		t.Error("the metric says that the master accepts messages")
+	}
 	followers[1].startReady()
 	accepts()
 	followers[1].kill()

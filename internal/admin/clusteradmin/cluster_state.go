@@ -112,6 +112,7 @@ func (s *ClusterState) Outage() *Outage {
 		}
 	}
 	for i := range s.Groups {
+		o.names = append(o.names, s.Groups[i].Name)
 		if g := &s.Groups[i]; !s.Accepts(g) {
 			if o.Refusing = append(o.Refusing, g.Name); len(o.Refusing) == 1 {
 				o.NoOther = len(g.Brokers) > 0 && !slices.ContainsFunc(g.Brokers, func(b protocol.BrokerState) bool { return b.Runs || !b.InSync })

@@ -5,9 +5,11 @@ package clusteradmin
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Outage is the one cause of the many things that go wrong when servers fail.
@@ -20,6 +22,9 @@ type Outage struct {
 	Start           []string // addresses of servers or brokers whose return ends it
 	NoOther         bool     // the first group of Refusing has no broker besides those of Start
 	Needed          int      // with NoMajority: how many of Start
+	Refusal         string   // with MasterRefuses: the reason that the master of the first group of Refusing gives
+
+	names []string // of all groups
 }
 
 // Cause is a kind of Outage.
@@ -27,11 +32,31 @@ type Cause string
 
 // Causes, the gravest first.
 const (
-	NoMajority  Cause = "noMajority"  // too many controllers that vote are down
-	NoLeader    Cause = "noLeader"    // enough of them run, but they have no leader
-	NoMaster    Cause = "noMaster"    // the leader cannot elect the master of a group
-	ServersDown Cause = "serversDown" // all groups accept messages nevertheless
+	NoMajority    Cause = "noMajority"    // too many controllers that vote are down
+	NoLeader      Cause = "noLeader"      // enough of them run, but they have no leader
+	NoMaster      Cause = "noMaster"      // the leader cannot elect the master of a group
+	MasterRefuses Cause = "masterRefuses" // all groups have masters, but one refuses sends, for example for lack of replicas
+	ServersDown   Cause = "serversDown"   // all groups accept messages nevertheless
 )
+
+// AddRefusals adds the groups whose masters report that they refuse sends, which the controllers do not know. infos is
+// a result of ExtendedNodeInfos. o may be nil.
+func (o *Outage) AddRefusals(infos []NodeInfo) {
+	if o == nil {
+		return
+	}
+	for _, n := range infos {
+		reason := n.Table[protocol.SendRefusalKey]
+		if reason == "" || !slices.Contains(o.names, n.Name) || slices.Contains(o.Refusing, n.Name) {
+			continue
+		}
+		o.Refusing = append(o.Refusing, n.Name)
+		if o.Cause == ServersDown {
+			o.Cause = MasterRefuses
+			o.Refusal = reason
+		}
+	}
+}
 
 // Describe returns the cause and the remedy as sentences. say is fmt.Sprintf, or a function that translates the format first.
 func (o *Outage) Describe(say func(format string, args ...any) string) (cause, remedy string) {
@@ -57,6 +82,8 @@ func (o *Outage) Describe(say func(format string, args ...any) string) (cause, r
 		} else if len(o.Start) > 0 {
 			remedy = say("Start %s: no running broker has all messages. If that is not possible, see 'goddard cluster elect %s --lossy'.", admin.FirstOf(o.Start), o.Refusing[0])
 		}
+	case MasterRefuses:
+		remedy = say("The master of %s says: %s.", o.Refusing[0], strings.TrimSuffix(o.Refusal, "."))
 	case ServersDown:
 		if len(o.Down) > 0 {
 			remedy = say("Start them again. For a server that will not return, run 'goddard cluster remove %s'.", o.Down[0])

@@ -39,3 +39,24 @@ func TestOutage(t *testing.T) {
 		}
 	}
 }
+
+func TestOutageIncludesMastersThatRefuse(t *testing.T) {
+	t.Parallel()
+	for cause, want := range map[Cause]string{
+		ServersDown: "accept no messages: 1 of 2 (g).\nThe master of g says: too few copies.",
+		NoMajority:  "accept no messages: 1 of 2 (g).\nStart at least",
+	} {
+		infos := make([]NodeInfo, 3)
+		for i, name := range []string{"g", "h", "of another cluster"} {
+			infos[i].Name = name
+			if name != "h" {
+				infos[i].Table = map[string]string{protocol.SendRefusalKey: "too few copies"}
+			}
+		}
+		o := &Outage{Cause: cause, Groups: 2, names: []string{"g", "h"}}
+		o.AddRefusals(infos)
+		if o.Cause == ServersDown || !strings.Contains(o.Error(), want) {
+			t.Errorf("%s: got %s with %q, want %q", cause, o.Cause, o, want)
+		}
+	}
+}

@@ -14,6 +14,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -24,21 +25,67 @@ func Settings(ctx context.Context, a *admin.Conn, t admin.Target, values map[str
 	return Assess(ctx, a, t, &protocol.ProposedChange{Settings: withoutSecrets(values)}).With(lowered), err
 }
 
-// storageLimits returns a warning for each of config.StorageLimits that is lowered.
-func storageLimits(ctx context.Context, a *admin.Conn, t admin.Target, values map[string]string) (all Warnings, err error) {
-	if !slices.ContainsFunc(config.StorageLimits, func(key string) bool { return values[key] != "" }) {
+// refusalLevel is the setting with the disk usage above which brokers refuse sends.
+const refusalLevel = "diskSpaceWarningLevelRatio"
+
+// storageLimits returns a warning for each of config.StorageLimits that is lowered, and for a lower refusalLevel.
+func storageLimits(ctx context.Context, a *admin.Conn, t admin.Target, values map[string]string) (Warnings, error) {
+	isSet := func(key string) bool { return values[key] != "" }
+	if !isSet(refusalLevel) && !slices.ContainsFunc(config.StorageLimits, isSet) {
 		return nil, nil
 	}
 	brokers, err := a.BrokerSettings(ctx, t)
-	for _, key := range config.StorageLimits {
-		for _, b := range brokers {
-			if w := StorageLimit(key, b.Values[key], values[key]); w != nil {
-				all = append(all, *w)
-				break
-			}
+	var running []map[string]string
+	for _, b := range brokers {
+		running = append(running, b.Values)
+	}
+	var all Warnings
+	for _, key := range LimitSettings() {
+		if w := LoweredSetting(key, running, values); w != nil {
+			all = append(all, *w)
 		}
 	}
 	return all, err
+}
+
+// LimitSettings returns the keys for which LoweredSetting can return a warning.
+func LimitSettings() []string { return append(slices.Clone(config.StorageLimits), refusalLevel) }
+
+// LoweredSetting returns a warning if values lower one of LimitSettings at some broker, and otherwise nil. running has
+// the present settings of each broker.
+func LoweredSetting(key string, running []map[string]string, values map[string]string) *Warning {
+	var mild *Warning
+	for _, old := range running {
+		switch {
+		case !lowers(key, old[key], values[key]):
+		case key == refusalLevel:
+			if level := usedRefusalLevel(values[key]); level < usedRefusalLevel(old[key]) {
+				return &Warning{Sends, say("with %s=%s instead of %s, brokers refuse all sends while their disk is more than %d %% full",
+					key, values[key], old[key], level)}
+			}
+		case key == "diskSpaceCleanForciblyRatio" && holdsUnread(old, values):
+			mild = &Warning{Retention, say("with %s=%s instead of %s, brokers soon delete older messages, except unexpired ones that a group holds",
+				key, values[key], old[key])}
+		default:
+			return StorageLimit(key, old[key], values[key])
+		}
+	}
+	return mild
+}
+
+// usedRefusalLevel returns the percentage that brokers use for a value of refusalLevel. They keep it between 35 and 90.
+func usedRefusalLevel(value string) int {
+	n, _ := strconv.Atoi(strings.TrimSpace(value))
+	return min(max(n, 35), 90)
+}
+
+// holdsUnread reports whether a broker certainly has holdUnreadMessages after its settings have got new values.
+func holdsUnread(old, values map[string]string) bool {
+	const key = "holdUnreadMessages"
+	if value, set := values[key]; set {
+		return value == "true"
+	}
+	return old[key] == "true" && values[safedefaults.Marker] != safedefaults.RocketMQ
 }
 
 // StorageLimit returns a warning if the new value of one of config.StorageLimits is lower, and otherwise nil.

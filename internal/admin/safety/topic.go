@@ -129,6 +129,40 @@ func Readable(cfg *protocol.TopicConfig) Warnings {
 }
 
 func (c *Checker) removedQueues(ctx context.Context, topic string, before, changed Configs) Warnings {
+	messages, queues, err := unreadInRemoved(ctx, c.a, c.target, topic, before, changed)
+	if err != nil {
+		return Warnings{{Unread, say("cannot check the removed queues for unread messages (%s)", err)}}
+	}
+	if messages == 0 {
+		return nil
+	}
+	return Warnings{{Unread, say("%s in %s of topic %s would be lost", unreadMessages(messages), counted(queues, say("1 queue"), say("%d queues", queues)), topic)}}
+}
+
+// RemovedQueues says what becomes of the unread messages in the queues that an update removes. The update must be
+// forced, or else have no warning of the kind Unread, which means that the brokers keep such queues.
+func RemovedQueues(ctx context.Context, a *admin.Conn, t admin.Target, topic string, before, changed Configs, forced bool) Warnings {
+	messages, _, err := unreadInRemoved(ctx, a, t, topic, before, changed)
+	switch {
+	case err != nil:
+		return Warnings{{Queues, say("cannot check the removed queues for unread messages (%s)", err)}}
+	case messages == 0:
+		return nil
+	case !forced:
+		return Warnings{{Queues, say("topic %s: the removed queues have %s, and stay readable until they are consumed", topic, unreadMessages(messages))}}
+	}
+	var readable int32
+	for _, old := range before {
+		readable = max(readable, old.ReadQueueNums)
+	}
+	return Warnings{{Queues, say("topic %s: the change hides %s. To undo that, run 'goddard topic update %s --read-queues %d'",
+		topic, unreadMessages(messages), topic, readable)}}
+}
+
+// unreadInRemoved counts the unread messages in the readable queues that a change removes, and the queues that have some.
+func unreadInRemoved(
+	ctx context.Context, a *admin.Conn, t admin.Target, topic string, before, changed Configs,
+) (messages, queues int64, err error) {
 	removed := map[string]int32{} // by broker, the first queue that cannot be read any more
 	for broker, cfg := range changed {
 		if old := before[broker]; old != nil && cfg.ReadQueueNums < old.ReadQueueNums {
@@ -136,22 +170,19 @@ func (c *Checker) removedQueues(ctx context.Context, topic string, before, chang
 		}
 	}
 	if len(removed) == 0 {
-		return nil
+		return 0, 0, nil
 	}
-	unread, err := groupadmin.Unread(ctx, c.a, c.target, topic)
+	unread, err := groupadmin.Unread(ctx, a, t, topic)
 	if err != nil {
-		return Warnings{{Unread, say("cannot check the removed queues for unread messages (%s)", err)}}
+		return 0, 0, err
 	}
-	var messages, queues int64
 	for q, n := range unread {
 		if first, ok := removed[q.BrokerName]; ok && q.QueueID >= first && n > 0 {
-			messages, queues = messages+n, queues+1
+			messages += n
+			queues++
 		}
 	}
-	if messages == 0 {
-		return nil
-	}
-	return Warnings{{Unread, say("%s in %s of topic %s would be lost", unreadMessages(messages), counted(queues, say("1 queue"), say("%d queues", queues)), topic)}}
+	return messages, queues, nil
 }
 
 func (c *Checker) reordered(ctx context.Context, before, after Configs) Warnings {

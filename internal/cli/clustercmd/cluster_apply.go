@@ -21,7 +21,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/definitions"
 	"github.com/goddard-mq/goddard/internal/cli/render"
-	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/text/textfile"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -145,12 +144,13 @@ func (f *applyFlags) check(ctx context.Context, a *admin.Conn, old *clusteradmin
 		}
 		losses = append(losses, definitions.Fault{Line: plan.Line(kind, name), Text: text})
 	}
-	for _, key := range config.StorageLimits {
-		for _, b := range old.Brokers {
-			if w := safety.StorageLimit(key, old.Running[b][key], plan.Settings[key]); w != nil && len(old.Topics) > 0 {
-				add("setting", key, *w)
-				break
-			}
+	var running []map[string]string
+	for _, b := range old.Brokers {
+		running = append(running, old.Running[b])
+	}
+	for _, key := range safety.LimitSettings() {
+		if w := safety.LoweredSetting(key, running, plan.Settings); w != nil && len(old.Topics) > 0 {
+			add("setting", key, *w)
 		}
 	}
 	checker := safety.NewChecker(ctx, a, f.Target)

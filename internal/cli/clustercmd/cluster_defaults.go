@@ -84,15 +84,19 @@ func changesDefaults(cmd *cobra.Command, set, question string) *cobra.Command {
 		if err != nil {
 			return f.Explain(err)
 		}
+		var warnings safety.Warnings
+		if dryRun || !confirm.Yes { // If the assessment fails, the brokers still refuse a loss.
+			warnings, _ = safety.Settings(cmd.Context(), a, f.Target, map[string]string{safedefaults.Marker: set})
+		}
 		if dryRun {
+			warnings.Notify(a)
+			if warnings.Refusal() != nil && !confirm.Yes {
+				a.Notice("because of that loss, the change needs --force")
+			}
 			if f.Output.Value != "json" {
 				_, _ = fmt.Fprintf(cmd.OutOrStdout(), "These brokers would get the defaults %q. At present:\n", set)
 			}
 			return printDefaults(cmd, f.Output.Value, before)
-		}
-		var warnings safety.Warnings
-		if !confirm.Yes { // If the assessment fails, the brokers still refuse a loss.
-			warnings, _ = safety.Settings(cmd.Context(), a, f.Target, map[string]string{safedefaults.Marker: set})
 		}
 		ctx, warnings, err := approveDefaults(cmd, &confirm, warnings, question)
 		if err != nil {

@@ -100,6 +100,7 @@ func newClusterDescribe() *cobra.Command {
 				}
 				infos, inSync, syncErr := addReplicas(ctx, a, f.Target, infos)
 				asking.Wait()
+				outage.AddRefusals(infos)
 				if inSync != nil && noteRedirect(cmd, a) { // these controllers do not know the listed brokers
 					inSync = nil
 				}

@@ -40,7 +40,7 @@ func (c *Confirmation) AddForcing(cmd *cobra.Command, usage string) {
 // the context for the change, and the warnings that the user has not seen yet.
 func (c *Confirmation) Approve(cmd *cobra.Command, warnings safety.Warnings) (context.Context, safety.Warnings, error) {
 	refusal := warnings.Refusal()
-	loss := warnings.First(safety.Refused, safety.Loss, safety.Retention, safety.LiteExpiry, safety.Transactions)
+	loss := warnings.First(safety.Refused, safety.Loss, safety.Retention, safety.LiteExpiry, safety.Transactions, safety.Sends)
 	switch {
 	case c.Yes:
 		return admin.Force(cmd.Context(), true), warnings, nil

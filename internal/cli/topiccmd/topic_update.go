@@ -6,6 +6,7 @@ package topiccmd
 import (
 	"cmp"
 	"errors"
+	"maps"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -65,6 +66,7 @@ func updateTopic(
 	}
 	configs, err := topicadmin.TopicConfigsToChange(cmd.Context(), a, f.Target, topic)
 	errs := []error{err}
+	before := maps.Clone(configs)
 	changes := map[string]map[string]string{}
 	attributes := map[string]map[string]string{}
 	texts := map[string]string{}
@@ -84,6 +86,9 @@ func updateTopic(
 	}
 	warnings = warnings.Without(safety.Unreadable, safety.Unread, safety.LastValues) // --force has accepted these
 	ctx := cmd.Context()
+	if confirm.Yes || dryRun { // Otherwise the change itself reports the queues that stay.
+		warnings = append(warnings, safety.RemovedQueues(ctx, a, f.Target, topic, before, configs, confirm.Yes)...)
+	}
 	if !dryRun {
 		if ctx, warnings, err = confirm.Approve(cmd, warnings); err != nil {
 			return err

@@ -46,7 +46,12 @@ const BeyondLimit = "Brokers soon delete the messages beyond the new limit, whet
 
 // risk returns the warning about changes of a setting, "" if there is none.
 func risk(p *display.Printer, setting string) string {
-	if slices.Contains(config.StorageLimits, setting) {
+	switch {
+	case setting == "diskSpaceWarningLevelRatio":
+		return p.T("Brokers refuse all sends while their disk is fuller than this.")
+	case setting == "diskSpaceCleanForciblyRatio":
+		return p.T("Brokers soon delete the messages beyond the new limit. Only holdUnreadMessages keeps unread ones, until they expire.")
+	case slices.Contains(config.StorageLimits, setting):
 		return p.T(BeyondLimit)
 	}
 	return ""

@@ -37,5 +37,6 @@ func (s *Snapshot) setState(state *clusteradmin.ClusterState) {
 	s.State, s.Outage = nil, nil
 	if state != nil && (state.Cluster == s.Cluster || slices.ContainsFunc(state.Groups, func(g protocol.GroupState) bool { return g.Cluster == s.Cluster })) {
 		s.State, s.Outage = state, state.Outage()
+		s.Outage.AddRefusals(s.Nodes)
 	}
 }

@@ -468,6 +468,42 @@ func TestFullDiskRefusesMessagesUntilItHasSpace(t *testing.T) {
 	}
 }
 
+func TestRefusalFollowsTheUsage(t *testing.T) {
+	t.Parallel()
+	s := newFakeStore(t)
+	s.config.HoldUnread = true
+	c := s.open(t)
+	for _, step := range []struct {
+		percent int64
+		want    string
+	}{
+		{91, "goddard group check"},
+		{100, "disk is 100 % full"},
+		{99, "also the progress of consumers"},
+		{88, "until the usage is down to 75 %"},
+	} {
+		diskAt(step.percent)(s)
+		c.MeasureDisks()
+		if s.refusal == nil || !strings.Contains(s.refusal.Error(), step.want) {
+			t.Errorf("at %d %%: got %v, want %q", step.percent, s.refusal, step.want)
+		}
+	}
+}
+
+func TestRefusalLastsBelowTheLevelOfCleaning(t *testing.T) {
+	t.Parallel()
+	s := newFakeStore(t)
+	s.config.WarningPercent = 35
+	c := s.open(t)
+	diskAt(45)(s)
+	for i := range 3 {
+		c.MeasureDisks()
+		if s.refusal == nil {
+			t.Errorf("measurement %d has ended the refusal", i)
+		}
+	}
+}
+
 func TestRefusalNamesWhatKeepsTheFiles(t *testing.T) {
 	t.Parallel()
 	s := newFakeStore(t)

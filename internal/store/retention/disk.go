@@ -5,6 +5,7 @@ package retention
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"math"
@@ -28,7 +29,7 @@ type disks struct {
 	measureFault faultlog.Fault
 
 	mu     vsync.Mutex
-	full   error // is not nil while messages are refused because a disk is full
+	full   bool // is true while messages are refused because a disk is full
 	growth growth
 	// warned is the severity of the last warning about disk usage: 0 for none, 1 for filling up, 2 for nearly full.
 	warned   int
@@ -73,16 +74,40 @@ func (c *Cleaner) MeasureDisks() {
 	d.growth.add(now, max(ratio(d.log.Load()), ratio(d.queues.Load())))
 	c.warnLocked(now, used)
 	switch {
-	case used > refuse && d.full == nil:
-		d.full = fmt.Errorf("disk is %d %% full; messages are refused above %d %% (diskSpaceWarningLevelRatio)", used,
-			refuse)
-		c.o.Logger.Error("messages are refused: free disk space, or reduce fileReservedTime", "err", c.withKept(d.full),
+	case used > refuse && !d.full:
+		d.full = true
+		c.o.Logger.Error("messages are refused: free disk space, or reduce fileReservedTime", "err", c.fullError(used),
 			events.Health.Attr())
-	case used <= clean && d.full != nil:
-		d.full = nil
+	case used <= min(clean, refuse) && d.full:
+		d.full = false
 		c.o.Logger.Info("disk has space again, messages are accepted", "used_percent", used, events.Health.Attr())
 	}
-	c.o.Refuse(c.withKept(d.full), cfg.reserveAt(used))
+	var refusal error
+	if d.full {
+		refusal = c.fullError(used)
+	}
+	c.o.Refuse(refusal, cfg.reserveAt(used))
+}
+
+// fullError returns the refusal of a full disk at its present usage in percent. It includes why the last round has not
+// freed space.
+func (c *Cleaner) fullError(used int) error {
+	cfg := c.o.Config()
+	_, clean, refuse := cfg.DiskLevels()
+	text := fmt.Sprintf("disk is %d %% full; messages are refused above %d %% (diskSpaceWarningLevelRatio)", used, refuse)
+	switch {
+	case used <= refuse:
+		text += fmt.Sprintf(", until the usage is down to %d %%", clean)
+	case cfg.HoldUnread && used > stateLevel:
+		text += fmt.Sprintf(", and above %d %% also the progress of consumers, so free or add disk space first", stateLevel)
+	}
+	if kept := c.keepReason.Load(); kept != nil && *kept != nil {
+		return fmt.Errorf("%s; old log files cannot be removed: %w", text, *kept)
+	}
+	if cfg.HoldUnread {
+		text += "; add disk space, or see with 'goddard group check' whether unread messages hold the log"
+	}
+	return errors.New(text)
 }
 
 // roomMargin is the safety margin of Cleaner.RoomFor, in percent of the disk. Suppose that the store removes unexpired

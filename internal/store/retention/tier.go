@@ -4,7 +4,6 @@
 package retention
 
 import (
-	"fmt"
 	"time"
 )
 
@@ -43,12 +42,4 @@ func (r *round) keptForTier(next int64) bool {
 			"err", r.keepReason, "used_percent", c.usedPercent())
 	}
 	return r.keepReason != nil
-}
-
-// withKept adds to the error of a full disk why the last round has not freed space.
-func (c *Cleaner) withKept(full error) error {
-	if kept := c.keepReason.Load(); full != nil && kept != nil && *kept != nil {
-		return fmt.Errorf("%w; old log files cannot be removed: %w", full, *kept)
-	}
-	return full
 }

@@ -68,3 +68,7 @@ type GroupList struct {
 	// ReadInOrder is set if one of the groups receives the messages of the topic in order. Only Goddard sets it.
 	ReadInOrder bool `json:"readInOrder,omitempty"`
 }
+
+// SendRefusalKey names, in the extended state of a master, the reason why it refuses all sends. It is absent while the
+// master accepts them. Goddard only.
+const SendRefusalKey = "sendRefusal"

@@ -7,6 +7,7 @@
 package admin
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 	"strconv"
@@ -91,6 +92,9 @@ func (h *RuntimeHandler) Serve(x *remoting.Exchange) (*remoting.Command, error) 
 		t.number(protocol.FinishedFormatKey, int64(h.Format.Finished()))
 		t.text(safedefaults.Marker, cfg.Defaults)
 		t.text(safedefaults.ExposedKey, safedefaults.ExposureOf(cfg, builtInConfig()).String())
+		if err := h.Store.SendRefusal(); err != nil && h.Role.Leads() {
+			t.text(protocol.SendRefusalKey, refusalText(err))
+		}
 	}
 	if req.Pending && h.Role.Leads() {
 		for name, n := range h.State.Pending() {
@@ -98,6 +102,14 @@ func (h *RuntimeHandler) Serve(x *remoting.Exchange) (*remoting.Command, error) 
 		}
 	}
 	return handler.JSON(protocol.KVTable{Table: t}), nil
+}
+
+// refusalText returns the text of an error without its response code.
+func refusalText(err error) string {
+	if refusal, ok := errors.AsType[*protocol.Error](err); ok {
+		return refusal.Remark
+	}
+	return err.Error()
 }
 
 var builtInConfig = sync.OnceValue(func() *brokerconfig.Config { return new(brokerconfig.DefaultConfig()) })

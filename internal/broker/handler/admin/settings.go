@@ -69,7 +69,17 @@ var clusterSettings = []string{
 	"brokerRole", "controllerAddr", "haMasterAddress", "namesrvAddr", "brokerElectionPriority", // which servers a broker obeys, and who is the master
 	"brokerIP1", "brokerIP2", "mappedHost", "mappedPort", // the addresses that it registers
 	"allAckInSyncStateSet", "inSyncReplicas", "minInSyncReplicas", "slaveTimeout", "haMaxGapNotInSync", "flushDiskType", // what an acknowledged message is safe from
+	"failUnconfirmedSends", "allowSendWithoutWait", // whether a message is acknowledged before it is safe
 	"haSendHeartbeatInterval", "haHousekeepingInterval", // wrong values disconnect the slaves
+}
+
+// needsClusterKey reports whether a value can only be set with the cluster key, if there is one. Leaving the safe defaults
+// needs it, because that weakens some of clusterSettings.
+func needsClusterKey(setting config.KV) bool {
+	if setting.Key == safedefaults.Marker {
+		return setting.Value != safedefaults.Safe
+	}
+	return slices.Contains(clusterSettings, setting.Key)
 }
 
 // promotedByHand is the warning for a slave that becomes the master without controllers and without a comparison.
@@ -158,7 +168,7 @@ func (h *SettingsHandler) check(x *remoting.Exchange, setting config.KV) error {
 	if err := CheckSetting(h.Config, key); err != nil {
 		return err
 	}
-	if err := h.CheckUpgrade(setting); err != nil || !slices.Contains(clusterSettings, key) {
+	if err := h.CheckUpgrade(setting); err != nil || !needsClusterKey(setting) {
 		return err
 	}
 	return h.Gate.Check(h.Gate.Caller(x), router.Internal.On(router.Cluster), "changing "+key)

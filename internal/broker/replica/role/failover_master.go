@@ -31,7 +31,8 @@ func (f *failover) refusalOfMaster(isolated bool) *protocol.Error {
 		return protocol.Errorf(protocol.SystemError,
 			"only %d brokers of the group are in sync, and a message needs %d copies (minInSyncReplicas). "+
 				"Start or reconnect the replicas that 'goddard cluster describe' shows as missing. "+
-				"To accept fewer copies, run 'goddard config set minInSyncReplicas=%[1]d'", inSync, least)
+				"To accept fewer copies, run 'goddard config set minInSyncReplicas=%[1]d', with the cluster key if there is one",
+			inSync, least)
 	}
 	return nil
 }

@@ -114,6 +114,10 @@ func (s *Service) Faults() (faults []protocol.GroupFault) {
 		if h.Percent < faultPercent {
 			continue
 		}
+		when := "at 100 %"
+		if s.parts.Load().Store.Writable() != nil { // Other data may have filled the rest of the disk.
+			when = "now"
+		}
 		dropped := protocol.DroppedTopic{Group: h.Group, Topic: h.Topic}
 		faults = append(faults, protocol.GroupFault{
 			Kind:    protocol.FaultHoldsLog,
@@ -121,8 +125,8 @@ func (s *Service) Faults() (faults []protocol.GroupFault) {
 			Topic:   h.Topic,
 			Waiting: h.Messages,
 			Text: fmt.Sprintf("%d unread messages of topic %s hold %d %% of the space for the log, and sends are "+
-				"refused at 100 %%: %s; if the group no longer reads the topic, run '%s'",
-				h.Messages, h.Topic, h.Percent, h.Remedy(), dropped.Remedy()),
+				"refused %s: %s; if the group no longer reads the topic, run '%s'",
+				h.Messages, h.Topic, h.Percent, when, h.Remedy(), dropped.Remedy()),
 		})
 	}
 	return faults
