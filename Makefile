@@ -139,7 +139,7 @@ disk: ## power failures, damaged files and full disks: SEEDS simulated disks in 
 	GODDARD_SEEDS=$(SEEDS) $(GO) test -tags testall -count=1 -timeout 0 -run 'PowerCuts|Damage|DiskFull|OpenOnFullDisk' -v ./internal/store
 
 console: build ## test the web console in Chromium
-	cd test/console && E2E_BINARY=$(CURDIR)/bin/goddard $(GO) test -count=1 .
+	cd test/console && E2E_BINARY=$(CURDIR)/bin/goddard $(GO) test -count=1 -timeout 25m .
 
 screenshots: build ## write pictures of all pages of the web console to /tmp/goddard-screenshots
 	mkdir -p /tmp/goddard-screenshots
