@@ -40,6 +40,9 @@ func (s *Starter) commitsHere(name string) bool {
 // subscribedFirst reports whether a member of a group has subscribed before a queue got its first message. That message
 // must be newer than newTime, so that a client with a wrong clock does not read an old queue. It may read from disk.
 func (s *Starter) subscribedFirst(name, group string, queue int32) bool {
+	if protocol.IsRetryTopic(name) { // Clients read their retries from the beginning anyway.
+		return false
+	}
 	subscribed, ok := s.d.Members.SubscribedAt(group, name)
 	first, end := s.d.Store.QueueRange(name, queue)
 	if !ok || first > 0 {
