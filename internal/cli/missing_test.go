@@ -71,5 +71,8 @@ func TestTopicIsNotShrunkOverUnreadMessages(t *testing.T) {
 	if got := run(t, c, "", "topic", "update", "orders", "--queues", "3"); got.code != exitFailed || !strings.Contains(got.err, "1 unread message in 1 queue") {
 		t.Errorf("a group that is behind: exit %d, stderr %q", got.code, got.err)
 	}
-	must(t, c, "", "topic", "update", "orders", "--queues", "1", "--force")
+	got := run(t, c, "", "topic", "update", "orders", "--queues", "1", "--force")
+	if got.code != exitOK || !strings.Contains(got.err, "hides 1 unread message") {
+		t.Errorf("by force: exit %d, stderr %q", got.code, got.err)
+	}
 }
