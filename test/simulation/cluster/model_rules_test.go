@@ -6,44 +6,48 @@ package cluster
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
 
-// rule is a row of knownLimits that allows a loss, a repetition or a change of order. The model accepts none of these
-// without a rule.
+// rule is a statement of the manual that allows a loss, a repetition or a change of order. The model accepts none of
+// these without a rule.
 type rule struct {
 	name  string
-	quote string // the first cell of the row
+	page  string // a path below docs
+	quote string // text of the page, without line breaks and the markup of links
 }
-
-// knownLimits is the page whose rows the rules quote.
-const knownLimits = "docs/reference/known-limits.md"
 
 var rules []*rule
 
+// newRule returns a rule that the page on guarantees and known limits states.
 func newRule(name, quote string) *rule {
-	rules = append(rules, &rule{name, quote})
+	return newFeatureRule(name, "reference/known-limits.md", quote)
+}
+
+// newFeatureRule returns a rule that the page of a feature states.
+func newFeatureRule(name, page, quote string) *rule {
+	rules = append(rules, &rule{name, page, quote})
 	return rules[len(rules)-1]
 }
 
 // Why a message may be missing.
 var (
 	ruleAge = newRule("age",
-		"A message expires before it is consumed. With the safe defaults, that takes 14 days, "+
-			"unless you have set a retention time or the disk fills up.")
+		"A message expires before it is consumed. That takes 14 days, unless you have set a retention time or the disk is over 75 % full.")
 	ruleFullDisk = newRule("forced cleaning",
 		"A size limit that you have set removes unexpired messages. So does a full disk, if no group holds them.")
 	ruleGivenUp = newRule("transaction given up",
-		"A transaction stays undecided for `fileReservedTime`, or with RocketMQ's defaults for 15 checks.")
-	ruleReplaced = newRule("compaction",
-		"Compaction removes a message whose key has a newer one.")
-	ruleRecalled = newRule("recall",
-		"A timed message is recalled.")
-	ruleDeleted = newRule("deletion",
+		"A transaction stays undecided for `fileReservedTime`.")
+	ruleReplaced = newFeatureRule("compaction", "develop/compacted-topics.md",
+		"An old value stays readable for the topic's retention time, counted from when it is replaced.")
+	ruleRecalled = newFeatureRule("recall", "develop/timed-messages.md",
+		"A cancelled message is never delivered.")
+	ruleDeleted = newFeatureRule("deletion", "operate/metadata.md",
 		"Deleting a topic removes its messages.")
-	ruleQueueRemoved = newRule("removed queue",
-		"The consumed messages of a removed queue cannot be read again.")
+	ruleQueueRemoved = newFeatureRule("removed queue", "operate/cluster-changes.md",
+		"Consumed messages of a removed queue can no longer be read")
 	ruleBlocked = newRule("blocked queue",
 		"An unacknowledged ordered message blocks the later ones of its queue or key.")
 	ruleUnsynced = newRule("async flush",
@@ -60,34 +64,35 @@ var (
 var (
 	ruleRepeatedSend = newRule("repeated send",
 		"A client repeats a send after an error, or after a lost or late response.")
-	ruleForgotten = newRule("first message removed",
-		"The deduplication window forgets a message that retention has removed.")
-	ruleOnlyTiered = newRule("first message only tiered",
-		"The deduplication window forgets a message that is only in the tiered store.")
-	ruleResent = newRule("resent dead letter",
-		"A resent message or dead letter is stored despite the deduplication window.")
+	ruleForgotten = newFeatureRule("first message removed", "develop/duplicates.md",
+		"So it forgets a message that has expired")
+	ruleOnlyTiered = newFeatureRule("first message only tiered", "develop/duplicates.md",
+		"So it forgets a message that has expired, was lost, or is only in the tiered store.")
+	ruleResent = newFeatureRule("resent dead letter", "develop/duplicates.md",
+		"Resent messages are always stored too")
 	ruleNoAck = newRule("no ack in time",
 		"A POP message is not acknowledged in time.")
 	ruleNoCommit = newRule("offset not committed",
 		"A member crashes before it commits its offset.")
 	ruleQueueMoved = newRule("queue moved to another member",
 		"A queue moves to another member, which starts at the committed offset.")
-	ruleForcedSite = newRule("election after a forced promotion",
-		"A forced promotion, or an election within 72 hours of it, takes groups back to their committed offsets.")
-	ruleReset = newRule("reset",
-		"An offset reset delivers acknowledged messages again.")
+	ruleForcedSite = newFeatureRule("election after a forced promotion", "operate/disaster-drill.md",
+		"A master is elected within the 72 hours. | Groups go back to their committed offsets again.")
+	ruleReset = newFeatureRule("reset", "develop/pop.md",
+		"An offset reset delivers everything from the new offset on, even acknowledged messages")
 )
 
 // Why a message of a deleted topic may be seen.
 var (
-	ruleNotApplied = newRule("deletion not applied yet",
-		"A slave serves a deleted topic until its group has a master.")
-	ruleLateDeletion = newRule("late deletion",
-		"A master that learns of a deletion late keeps the messages since it was cut off.")
-	ruleLateRest = newRule("rest of a late deletion",
-		"Timed messages, open transactions and retries outlast a late deletion.")
-	ruleGroupsCopy = newRule("copy of a consumer group",
-		"Dead letters, retries of groups without POP, and messages that a client has fetched outlast their topic.")
+	ruleNotApplied = newFeatureRule("deletion not applied yet", "operate/metadata.md",
+		"Clients with an old route can read a deleted topic at a slave.")
+	ruleLateDeletion = newFeatureRule("late deletion", "operate/metadata.md",
+		"It then keeps the messages since it was cut off")
+	ruleLateRest = newFeatureRule("rest of a late deletion", "internals/failures.md",
+		"Timed messages, open transactions and retries of the old topic stay, even if they are from before the deletion.")
+	ruleGroupsCopy = newFeatureRule("copy of a consumer group", "operate/metadata.md",
+		"The brokers keep its dead letters, and the retries of consumer groups that do not use POP. "+
+			"A client may also still process messages that it fetched before the deletion.")
 )
 
 // Why the messages of a key may be in several queues.
@@ -100,14 +105,17 @@ var (
 
 func TestRulesAreInTheManual(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile(filepath.Join("..", "..", "..", knownLimits))
-	if err != nil {
-		t.Fatal(err)
-	}
+	link := regexp.MustCompile(`\[([^]]+)\]\([^)]+\)`)
 	for _, r := range rules {
-		if !strings.Contains(string(page), "\n| "+r.quote+" |") {
-			t.Errorf("%s has no row %q: quote the new wording in the rule %q, "+
-				"or remove the rule if the behavior is no longer allowed", knownLimits, r.quote, r.name)
+		page, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", r.page))
+		if err != nil {
+			t.Fatal(err)
+		}
+		text := link.ReplaceAllString(string(page), "$1")
+		text = strings.Join(strings.Fields(text), " ")
+		if !strings.Contains(text, r.quote) {
+			t.Errorf("docs/%s does not say %q: quote the new wording in the rule %q, "+
+				"or remove the rule if the behavior is no longer allowed", r.page, r.quote, r.name)
 		}
 	}
 }

@@ -27,8 +27,8 @@ import (
 // by one group only. An orderly family handles the messages of a key in order.
 var _ = register(feature{name: "lanes", share: 0.2, anywhere: true, start: startLanes, operation: changeLanes})
 
-var ruleLaneRepeat = newRule("not acknowledged by its side",
-	"A message passes between a lane and its base after it was processed, but before it was acknowledged.")
+var ruleLaneRepeat = newFeatureRule("not acknowledged by its side", "develop/canary.md",
+	"A message that the lane has processed but not yet acknowledged also goes to the base group")
 
 const laneFallback = 5 * time.Second
 

@@ -12,7 +12,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 )
 
-var rulePurged = newRule("purge", "A purge removes unconsumed messages.")
+var rulePurged = newFeatureRule("purge", "operate/purge.md",
+	"A purge also removes messages that no group has consumed")
 
 var _ = register(feature{name: "purge", share: 0.3, operation: purge, start: func(w *world, _ *rand.Rand) {
 	t := w.createTopic(topic{name: "purged"})

@@ -24,11 +24,11 @@ var _ = register(feature{
 })
 
 var (
-	ruleDeparted = newRule("departed member",
-		"`goddard topic shrink`, `goddard broker drain` and retention with RocketMQ's defaults do not wait "+
-			"for a departed member of `deliver.to=all`.")
-	ruleEarlyRestart = newRule("restart of a present member",
-		"A member of `deliver.to=all` restarts before the broker has noticed its end.")
+	ruleDeparted = newFeatureRule("departed member", "develop/broadcasting.md",
+		"`goddard topic shrink` and `goddard broker drain` do not wait for a departed member. "+
+			"Remove queues while all members run. Retention waits for it only with the safe defaults.")
+	ruleEarlyRestart = newFeatureRule("restart of a present member", "develop/broadcasting.md",
+		"A client that restarts before its old member has departed begins as a new member.")
 )
 
 const (
