@@ -84,3 +84,12 @@ func TestDevServerKeepsApartFromOthers(t *testing.T) {
 		t.Errorf("after a restart: %s%s", out, errOut)
 	}
 }
+
+func TestJoiningDevServerNamesTheCause(t *testing.T) {
+	t.Parallel()
+	dev := start(t, quiet(t, "server", "--dev")...)
+	code, _, errOut := runProgram(t, nil, quiet(t, "server", "--join", dev.says["name server"])...)
+	if code != exitFailed || !strings.Contains(errOut, "if it runs with --dev, start it without that flag") {
+		t.Errorf("exit code %d: %s", code, errOut)
+	}
+}

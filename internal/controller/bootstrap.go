@@ -141,8 +141,9 @@ func (j *joiner) askAll(
 		case ctx.Err() != nil:
 			return nil, nil, ctx.Err()
 		case isCode(fault, protocol.RequestCodeNotSupported):
-			return nil, nil, fmt.Errorf("the server at %s cannot belong to a cluster: "+
-				"this is not the port of the name server of a Goddard server, or of a controller", addr)
+			return nil, nil, fmt.Errorf("the server at %s accepts no other servers: if it runs with --dev, "+
+				"start it without that flag and with new data; otherwise, give --join the name server's port of a "+
+				"'goddard server' that runs without --nameserver, or the port of a controller", addr)
 		case fault != nil:
 			missing, err = append(missing, addr), fault
 		case h.Joined:
