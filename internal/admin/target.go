@@ -281,7 +281,7 @@ func oneBroker(all []Broker, t Target) ([]Broker, error) {
 		}
 		names = append(names, b.Name)
 	}
-	return nil, UnknownName("no broker%s has the name or address %q: there %s", InCluster(t.Cluster), t.Broker, ListNames("is", "are", names))
+	return nil, unknownBroker(t, names)
 }
 
 // ListNames returns names with the verb before them: "is A", "are A, B", "is none".

@@ -30,6 +30,8 @@ func TestArgumentErrorsNameArgumentAndUsage(t *testing.T) {
 		"dlq purge":             `unknown command "purge" for "goddard dlq"`,
 		"message get --nothing": "unknown flag: --nothing\n",
 
+		"consume orders -q 1":            "unknown shorthand flag: 'q' in -q: did you mean --queue?",
+		"produce orders -g shop":         "unknown shorthand flag: 'g' in -g: did you mean --group?",
 		"topic create t --orderly":       "unknown flag: --orderly: did you mean --order?",
 		"group create g --order":         "unknown flag: --order: did you mean --order-by or --orderly?",
 		"group create g --max-retries 3": "unknown flag: --max-retries: did you mean --retry-max?",

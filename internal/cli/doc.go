@@ -22,8 +22,8 @@
 // Three commands are declared in this package itself: "bench", "mqadmin" and "version". Their logic is in the
 // subpackages bench, mqadmin and buildinfo.
 //
-// Two packages serve all commands. Package "command" has the shared flags, the connection to a cluster and the errors.
-// Package "render" formats the output.
+// Three packages serve all commands. Package "command" has the shared flags, the connection to a cluster and the errors.
+// Package "render" formats the output. Package "hints" answers the commands and flags of other tools.
 //
 // The tests that run whole command lines against real servers are in this package, not next to their commands. This
 // saves time: Go links one test program for each package, and a program that contains the server takes seconds to link.

@@ -18,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/contextcmd"
 	"github.com/goddard-mq/goddard/internal/cli/groupcmd"
+	"github.com/goddard-mq/goddard/internal/cli/hints"
 	"github.com/goddard-mq/goddard/internal/cli/messagecmd"
 	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/cli/servercmd"
@@ -60,14 +61,18 @@ func Run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer
 	root.SetErr(errOut)
 	cmd, err := root.ExecuteContextC(ctx)
 	command.WarnOfDetachedValues(cmd, args)
+	if err != nil {
+		_, _ = render.Fprintf(errOut, "goddard: %v\n", err)
+	}
+	for _, hint := range hints.For(cmd, args, err != nil) {
+		_, _ = render.Fprintln(errOut, "goddard: "+hint)
+	}
 	switch {
 	case err == nil:
 		return exitOK
 	case !attempt.HadInvalidArguments(err):
-		_, _ = render.Fprintf(errOut, "goddard: %v\n", err)
 		return exitFailed
 	default:
-		_, _ = render.Fprintf(errOut, "goddard: %v\n", err)
 		_, _ = render.Fprintf(errOut, "See '%s --help'.\n", cmd.CommandPath())
 		return exitUsage
 	}
@@ -81,12 +86,21 @@ const (
 	groupStore    = "store"
 )
 
+// firstSteps is the start of the help. A test runs these lines.
+const firstSteps = `  goddard server --dev                             # start a server, and go on in a second terminal
+  goddard topic create orders                      # create a topic
+  goddard produce orders hello                     # send a message
+  goddard consume orders --group billing --max 1   # consume it in a group
+  goddard group describe billing                   # check what the group has consumed
+`
+
 // Commands returns the tree of all commands. The reference page of the commands is generated from this tree.
 func Commands() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "goddard",
 		Short: "A distributed message queue that speaks RocketMQ",
-		Long: "Goddard is a distributed message queue that speaks RocketMQ: clients, tools and configuration files of\n" +
+		Long: firstSteps + "\n" +
+			"Goddard is a distributed message queue that speaks RocketMQ: clients, tools and configuration files of\n" +
 			"RocketMQ 4.9 to 5.x work with it unchanged. 'goddard server' starts everything in one process.\n\n" +
 			"A command with the flag --max also accepts it as --limit, and the other way round.\n\n" +
 			"The exit code is 0 on success, 1 if a command failed, and 2 for invalid arguments.",

@@ -59,7 +59,7 @@ func TestCommandsWhileABrokerGroupIsStopped(t *testing.T) {
 	wantCommand(t, c, "group list -b broker-b", exitOK, "caches")
 
 	stop()
-	wantCommand(t, c, "broker forget broker-x", exitFailed, "no name server knows")
+	wantCommand(t, c, "broker forget broker-x", exitFailed, "there are broker-a, broker-b")
 	wantCommand(t, c, "broker forget broker-b", exitOK, "forgotten")
 	must(t, c, "", "group", "create", "later")
 	wantCommand(t, c, backup, exitOK, "this backup lacks broker-b")

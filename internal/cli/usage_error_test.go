@@ -63,7 +63,7 @@ func TestExitCodesOfInvalidArguments(t *testing.T) {
 		"consume orders --from yesterday",
 		"consume orders --group a.b",
 		"consume orders --max -1",
-		"consume orders --queue 3",
+		"consume orders --queue x",
 		"dlq resend g",
 		"dlq show g --offset x",
 		"dump index . --key k",

@@ -16,22 +16,26 @@ func NewBrokerClean() *cobra.Command {
 	var f command.ClusterFlags
 	var dryRun bool
 	cmd := &cobra.Command{
-		Use:   "clean BROKER",
+		Use:   "clean [BROKER]",
 		Short: "Delete expired files of a broker now",
 		Long: "Delete log files whose messages are all older than fileReservedTime, queue files without messages,\n" +
 			"and the queues of deleted topics, now instead of at the hour in deleteWhen. The log files are\n" +
 			"deleted one after the other during the next seconds. Files with unread messages stay while\n" +
 			"unreadReservedTime holds them.\n\n" +
 			"To free more space, keep messages for a shorter time. 'goddard group list --long' shows which groups\n" +
-			"would lose messages that they have not consumed.",
-		Example: "  goddard cluster describe\n  goddard config set fileReservedTime=24 --broker broker-a\n  goddard broker clean broker-a",
+			"would lose messages that they have not consumed.\n\n" + command.OptionalBroker,
+		Example: "  goddard cluster describe\n  goddard config set fileReservedTime=24\n  goddard broker clean",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			name, err := f.Broker(cmd.Context(), args)
+			if err != nil {
+				return err
+			}
 			a, closeAll, err := f.Open()
 			if err != nil {
 				return err
 			}
 			defer closeAll()
-			t := admin.Target{Cluster: f.Target.Cluster, Broker: args[0]}
+			t := admin.Target{Cluster: f.Target.Cluster, Broker: name}
 			brokers, err := a.Masters(cmd.Context(), t)
 			if err != nil {
 				return f.Explain(err)

@@ -26,22 +26,26 @@ func NewBrokerDrain() *cobra.Command {
 	var undo bool
 	var settle command.Settling
 	cmd := &cobra.Command{
-		Use:   "drain BROKER",
+		Use:   "drain [BROKER]",
 		Short: "Empty a broker before it is stopped for good",
 		Long: "Stop producers from writing to a broker, and wait until consumers have consumed everything that the\n" +
 			"broker stores: messages, retries, delayed and timed messages, and pending transactions. Then the\n" +
 			"broker can be removed without losing a message.\n\n" +
 			"The broker keeps this state after a restart (brokerPermission=4). --undo ends it. After Ctrl-C, the\n" +
 			"broker stays read-only. Run the command again to continue waiting. Dead letters are not counted: see\n" +
-			"'goddard dlq list'.",
-		Example: "  goddard broker drain broker-b\n  goddard broker drain broker-b --undo",
+			"'goddard dlq list'.\n\n" + command.OptionalBroker,
+		Example: "  goddard broker drain\n  goddard broker drain --undo",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			name, err := f.Broker(cmd.Context(), args)
+			if err != nil {
+				return err
+			}
 			a, done, err := f.Open()
 			if err != nil {
 				return err
 			}
 			defer done()
-			masters, err := a.Masters(cmd.Context(), admin.Target{Cluster: f.Target.Cluster, Broker: args[0]})
+			masters, err := a.Masters(cmd.Context(), admin.Target{Cluster: f.Target.Cluster, Broker: name})
 			if err != nil {
 				return f.Explain(err)
 			}

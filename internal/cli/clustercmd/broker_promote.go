@@ -25,7 +25,7 @@ func NewBrokerPromote() *cobra.Command {
 	var settle time.Duration
 	var accepted []string
 	cmd := &cobra.Command{
-		Use:   "promote BROKER",
+		Use:   "promote [BROKER]",
 		Short: "Make a Goddard slave the master instead of a Java broker",
 		Long: "Make a Goddard slave the master of its replica group, whose master is a Java broker (RocketMQ),\n" +
 			"without losing a message. BROKER is the brokerName of the group or, if it has several Goddard\n" +
@@ -35,15 +35,19 @@ func NewBrokerPromote() *cobra.Command {
 			"messages, the slave copies the last ones and becomes the master. Sends wait for about a second at\n" +
 			"this moment, and none fails.\n\n" +
 			"The command refuses to continue if data or a feature of the Java broker would be lost: see\n" +
-			"'goddard migrate check'. If a step fails, or after Ctrl-C, the Java broker is the master as before.",
-		Example: "  goddard broker promote broker-a -n ns1:9876",
+			"'goddard migrate check'. If a step fails, or after Ctrl-C, the Java broker is the master as before.\n\n" + command.OptionalBroker,
+		Example: "  goddard broker promote -n ns1:9876",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			name, err := f.Broker(cmd.Context(), args)
+			if err != nil {
+				return err
+			}
 			a, done, err := f.Open()
 			if err != nil {
 				return err
 			}
 			defer done()
-			t, err := clusteradmin.PrepareTakeover(cmd.Context(), a, f.Target.Cluster, args[0])
+			t, err := clusteradmin.PrepareTakeover(cmd.Context(), a, f.Target.Cluster, name)
 			if err != nil {
 				return f.Explain(err)
 			}

@@ -26,29 +26,33 @@ func newClusterElect() *cobra.Command {
 	var accepted []string
 	var lossy, dryRun bool
 	cmd := &cobra.Command{
-		Use:   "elect BROKER [--id ID]",
+		Use:   "elect [BROKER] [--id ID]",
 		Short: "Make another broker of a replica group the master",
 		Long: "Make another broker of a replica group the master. BROKER is the brokerName of the group. Without\n" +
 			"--id, the command only shows the brokers of the group: their ids, whether they are in sync, and\n" +
 			"where their logs end.\n\n" +
 			"The new master must be one of the in-sync replicas, which have all acknowledged messages. If no\n" +
 			"in-sync replica will come back, for example because its disk is lost, use --lossy. The command then\n" +
-			"shows which messages will be missing. --lossy is refused while the group has a master.",
-		Example: "  goddard cluster elect broker-a\n  goddard cluster elect broker-a --id 2\n  goddard cluster elect broker-a --id 2 --lossy",
+			"shows which messages will be missing. --lossy is refused while the group has a master.\n\n" + command.OptionalBroker,
+		Example: "  goddard cluster elect\n  goddard cluster elect broker-a --id 2\n  goddard cluster elect broker-a --id 2 --lossy",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			group, err := f.Broker(cmd.Context(), args)
+			if err != nil {
+				return err
+			}
 			a, done, err := f.Open()
 			if err != nil {
 				return err
 			}
 			defer done()
-			group := args[0]
 			states, err := clusteradmin.SyncStates(cmd.Context(), a, []string{group})
 			if err != nil {
 				return f.Explain(err)
 			}
 			state, ok := states[group]
 			if !ok {
-				return fmt.Errorf("the controllers know no broker group %q: see 'goddard cluster describe'", group)
+				err := fmt.Errorf("the controllers know no broker group %q: see 'goddard cluster describe'", group)
+				return f.ExplainBroker(cmd.Context(), group, err)
 			}
 			if !cmd.Flags().Changed("id") && !lossy && !dryRun {
 				if f.Output.Value == "json" {

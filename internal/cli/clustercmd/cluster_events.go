@@ -33,7 +33,7 @@ func newClusterEvents() *cobra.Command {
 			"shown.\n\n" +
 			"Each server keeps its own events, also over restarts. A warning names the servers that do not\n" +
 			"answer.",
-		Example: "  goddard cluster events --from 12h\n  goddard cluster events broker-a --kind election",
+		Example: "  goddard cluster events --from 12h\n  goddard cluster events --kind election",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if q.Limit < 1 || q.Limit > diagnosis.MaxEvents {
 				return command.Usagef("--max %d: want 1 to %d", q.Limit, diagnosis.MaxEvents)

@@ -31,6 +31,11 @@ type groupRemoval struct {
 	force, dryRun bool
 }
 
+// refusedRemoval marks the error of the first check, which also fails for a wrong name.
+type refusedRemoval struct{ error }
+
+func (e refusedRemoval) Unwrap() error { return e.error }
+
 func newClusterRemoveGroup() *cobra.Command {
 	var r groupRemoval
 	cmd := &cobra.Command{
@@ -52,6 +57,8 @@ func newClusterRemoveGroup() *cobra.Command {
 			defer done()
 			if err := r.run(cmd, a, args[0]); errors.Is(err, context.Canceled) {
 				return fmt.Errorf("interrupted: the group may remain without producers; run the command again to continue, or 'goddard broker drain %s --undo'", args[0])
+			} else if errors.As(err, new(refusedRemoval)) {
+				return r.ExplainBroker(cmd.Context(), args[0], err)
 			} else if err != nil {
 				return r.Explain(err)
 			}
@@ -79,7 +86,7 @@ func (r *groupRemoval) run(cmd *cobra.Command, a *admin.Conn, group string) erro
 	ctx := cmd.Context()
 	q := &protocol.ChangePlacementRequest{Action: protocol.PlacementRemoveGroup, Group: group, DryRun: true}
 	if _, err := clusteradmin.ChangePlacement(ctx, a, q); err != nil {
-		return err
+		return refusedRemoval{err}
 	}
 	if master, _, err := masterOfGroup(ctx, a, group); err == nil { // without a master, only --force removes the group
 		warnOfHistory(ctx, a, master)

@@ -5,6 +5,7 @@ package clustercmd
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -16,11 +17,11 @@ func newMirrorForget() *cobra.Command {
 	var f command.ClusterFlags
 	var sure command.Confirmation
 	cmd := &cobra.Command{
-		Use:   "forget BROKER",
+		Use:   "forget [BROKER]",
 		Short: "Stop copying a broker group that was removed from the source",
 		Long: "Stop copying a broker group that was removed from the source. A mirror cannot tell such a group from\n" +
 			"one that is down, so it reports the group and refuses a planned cut-over. The servers keep the\n" +
-			"stores of the group, and continue if the source lists it again.",
+			"stores of the group, and continue if the source lists it again.\n\n" + command.OptionalBroker,
 		Example: "  goddard mirror forget broker-c -n standby:9876",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, done, err := f.Open()
@@ -32,17 +33,21 @@ func newMirrorForget() *cobra.Command {
 			if err != nil {
 				return f.Explain(err)
 			}
-			g, copied := site.Group(args[0])
-			if !copied {
-				return fmt.Errorf("the mirror copies no broker group %.200q: see 'goddard mirror status'", args[0])
+			var copied []string
+			for _, g := range site.Groups {
+				copied = append(copied, g.Name)
 			}
-			if err := sure.Insist(cmd, fmt.Sprintf("A promotion will leave out the messages of %s. Was the group removed for good?", g.Name)); err != nil {
+			name, err := command.ChooseBroker("", strings.Join(args, ""), copied)
+			if err != nil {
 				return err
 			}
-			if err := site.Forget(cmd.Context(), g.Name); err != nil {
+			if err := sure.Insist(cmd, fmt.Sprintf("A promotion will leave out the messages of %s. Was the group removed for good?", name)); err != nil {
+				return err
+			}
+			if err := site.Forget(cmd.Context(), name); err != nil {
 				return f.Explain(err)
 			}
-			return reportSite(cmd, f.Output.Value, promotionLine{Result: "forgotten"}, fmt.Sprintf("the mirror no longer copies %s. Each server logs which store can be deleted", g.Name))
+			return reportSite(cmd, f.Output.Value, promotionLine{Result: "forgotten"}, fmt.Sprintf("the mirror no longer copies %s. Each server logs which store can be deleted", name))
 		},
 	}
 	f.AddWithoutBroker(cmd, "text", "json")

@@ -85,9 +85,7 @@ func groupNames(cmd *cobra.Command, _ []string) (names []string) {
 
 func brokerNames(cmd *cobra.Command, _ []string) (names []string) {
 	query(cmd, func(ctx context.Context, a *admin.Conn) {
-		if info, _ := a.Clusters(ctx); info != nil {
-			names = slices.Sorted(maps.Keys(info.BrokerAddrTable))
-		}
+		names, _ = a.BrokerNames(ctx, admin.AllClusters)
 	})
 	return names
 }

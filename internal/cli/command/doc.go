@@ -5,6 +5,7 @@
 //
 //   - Connection and ClusterFlags hold the flags that select a cluster, and connect to that cluster. Their Explain
 //     methods extend an error with advice on how to fix the problem.
+//   - ClusterFlags.Broker and ClusterFlags.Queues supply the name of a broker group that the user has left out.
 //   - ReadContexts reads the user's contexts. A context holds the address and the credentials of a cluster, saved under
 //     a name.
 //   - Confirmation and Watching implement the flags --yes and --watch.

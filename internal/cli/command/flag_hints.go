@@ -16,12 +16,16 @@ import (
 // SuggestFlags adds the flags that the user may have meant to the error for an unknown flag.
 func SuggestFlags(cmd *cobra.Command, err error) error {
 	unknown, ok := errors.AsType[*pflag.NotExistError](err)
-	if !ok || unknown.GetSpecifiedShortnames() != "" {
+	if !ok {
 		return err
+	}
+	meant := func(flag string) bool { return resembles(unknown.GetSpecifiedName(), flag) }
+	if unknown.GetSpecifiedShortnames() != "" {
+		meant = func(flag string) bool { return abbreviates(cmd.Root(), unknown.GetSpecifiedName(), flag) }
 	}
 	var names []string
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
-		if !f.Hidden && resembles(unknown.GetSpecifiedName(), f.Name) {
+		if !f.Hidden && meant(f.Name) {
 			names = append(names, "--"+f.Name)
 		}
 	})
@@ -29,6 +33,14 @@ func SuggestFlags(cmd *cobra.Command, err error) error {
 		return err
 	}
 	return fmt.Errorf("%w: did you mean %s?", err, strings.Join(names, " or "))
+}
+
+// abbreviates reports whether a letter is the short form of a flag in cmd or in a command below it.
+func abbreviates(cmd *cobra.Command, letter, flag string) bool {
+	if f := cmd.Flags().Lookup(flag); f != nil && f.Shorthand == letter {
+		return true
+	}
+	return slices.ContainsFunc(cmd.Commands(), func(sub *cobra.Command) bool { return abbreviates(sub, letter, flag) })
 }
 
 // resembles reports whether a typed name is the start of a flag, shares a word with it, or differs by a typing error.

@@ -4,9 +4,7 @@
 package groupcmd
 
 import (
-	"fmt"
 	"strconv"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -146,15 +144,14 @@ func printOffsets(cmd *cobra.Command, p *groupadmin.OffsetPlan) error {
 	return rows.Print(cmd.OutOrStdout())
 }
 
-// parseQueueRef parses BROKER:NUMBER, "" as nil.
-func parseQueueRef(topic, text string) (*groupadmin.QueueRef, error) {
+// queueRef returns the queue in the value of --queue, or nil for "".
+func (f *offsetFlags) queueRef(cmd *cobra.Command, topic, text string) (*groupadmin.QueueRef, error) {
 	if text == "" {
 		return nil, nil
 	}
-	i := strings.LastIndexByte(text, ':')
-	n, err := strconv.ParseInt(text[i+1:], 10, 32)
-	if i <= 0 || err != nil || n < 0 {
-		return nil, fmt.Errorf("--queue %s: want BROKER:NUMBER, see 'goddard topic describe %s'", text, topic)
+	queues, err := f.Queues(cmd.Context(), topic, text)
+	if err != nil {
+		return nil, err
 	}
-	return &groupadmin.QueueRef{Broker: text[:i], ID: int32(n)}, nil
+	return &groupadmin.QueueRef{Broker: queues[0].Broker, ID: int32(queues[0].ID)}, nil
 }

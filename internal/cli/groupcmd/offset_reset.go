@@ -25,18 +25,18 @@ func newOffsetReset() *cobra.Command {
 		Short: "Let a group consume a topic from another position",
 		Example: "  goddard offset reset billing orders --to 2026-01-31T08:00:00\n" +
 			"  goddard offset reset billing orders --to beginning --dry-run\n" +
-			"  goddard offset reset billing orders --to 4711 --queue broker-a:3",
+			"  goddard offset reset billing orders --to 4711 --queue 3",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			at, err := ParsePosition(to, time.Now())
 			if err != nil {
 				return err
 			}
-			q, err := parseQueueRef(args[1], queue)
+			if at.Offset != nil && queue == "" {
+				return fmt.Errorf("--to %s: an offset needs --queue, because each queue has its own; a time needs an @ before the number", to)
+			}
+			q, err := f.queueRef(cmd, args[1], queue)
 			if err != nil {
 				return err
-			}
-			if at.Offset != nil && q == nil {
-				return fmt.Errorf("--to %s: an offset needs --queue, because each queue has its own; a time needs an @ before the number", to)
 			}
 			return f.run(cmd, func(a *admin.Conn) (*groupadmin.OffsetPlan, error) {
 				return groupadmin.PlanReset(cmd.Context(), a, f.Target, args[0], args[1], q, at)
@@ -45,7 +45,7 @@ func newOffsetReset() *cobra.Command {
 	}
 	f.addTo(cmd)
 	cmd.Flags().StringVar(&to, "to", "", "beginning, latest, a time (2026-01-31T08:00:00, @SECONDS, @MILLISECONDS), a duration before now (10m), or an OFFSET")
-	cmd.Flags().StringVar(&queue, "queue", "", "only this queue, BROKER:NUMBER")
+	cmd.Flags().StringVar(&queue, "queue", "", "only this queue: "+command.QueueSyntax)
 	return cmd
 }
 

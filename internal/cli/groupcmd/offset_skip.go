@@ -29,27 +29,27 @@ func newOffsetSkip() *cobra.Command {
 			"skips no further message. With --count or --offset, the messages that a POP or gRPC group has\n" +
 			"acknowledged stay acknowledged.",
 		Example: "  goddard offset skip billing orders\n" +
-			"  goddard offset skip billing orders --queue broker-a:3 --count 1\n" +
-			"  goddard offset skip billing orders --queue broker-a:3 --offset 157 --dead-letter",
+			"  goddard offset skip billing orders --queue 3 --count 1\n" +
+			"  goddard offset skip billing orders --queue 3 --offset 157 --dead-letter",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			q, err := parseQueueRef(args[1], queue)
-			if err != nil {
-				return err
-			}
 			given := cmd.Flags().Changed("count")
 			var first *int64
 			if cmd.Flags().Changed("offset") {
 				first = &offset
 			}
 			switch {
-			case first != nil && (q == nil || offset < 0):
+			case first != nil && (queue == "" || offset < 0):
 				return command.Usagef("--offset needs --queue, and a number of 0 or more")
 			case deadLetter && (count > 1 || !given && first == nil):
 				return command.Usagef("--dead-letter is for one message: use --offset, or --count 1")
-			case given && q == nil:
+			case given && queue == "":
 				return errors.New("--count needs --queue")
 			case given && count < 1:
 				return fmt.Errorf("--count=%d: want at least 1", count)
+			}
+			q, err := f.queueRef(cmd, args[1], queue)
+			if err != nil {
+				return err
 			}
 			return f.run(cmd, func(a *admin.Conn) (*groupadmin.OffsetPlan, error) {
 				if given || first != nil {
@@ -62,7 +62,7 @@ func newOffsetSkip() *cobra.Command {
 		},
 	}
 	f.addTo(cmd)
-	cmd.Flags().StringVar(&queue, "queue", "", "only this queue, BROKER:NUMBER")
+	cmd.Flags().StringVar(&queue, "queue", "", "only this queue: "+command.QueueSyntax)
 	cmd.Flags().Int64Var(&count, "count", 0, "number of messages to skip (default: all, or one with --offset)")
 	cmd.Flags().Int64Var(&offset, "offset", 0, "offset of the message to skip (default: the group's next one)")
 	cmd.Flags().BoolVar(&deadLetter, "dead-letter", false, "make the message a dead letter of the group, which 'goddard dlq resend' can deliver later")

@@ -48,7 +48,7 @@ const (
 	fromUsage   = "where to start: beginning, latest, an OFFSET, a time (2026-01-31T08:00:00, @SECONDS, @MILLISECONDS),\nor a duration before now (10m)"
 	filterUsage = "only messages with one of these tags: 'A || B'"
 	sqlUsage    = "only messages whose properties match: \"price > 3\""
-	queueUsage  = "only this queue, BROKER:NUMBER; can be repeated"
+	queueUsage  = "only this queue: " + command.QueueSyntax + "; can be repeated"
 )
 
 func NewConsume() *cobra.Command {
@@ -112,11 +112,16 @@ func (f *consumeFlags) run(cmd *cobra.Command, topic string) error {
 	defer func() { _ = out.Flush() }()
 	p := &printer{out: out, format: f.output.Value, bodies: &f.bodies, left: f.max, limited: f.max > 0}
 	if f.group != "" {
-		err = f.member(cmd, topic, start, filter, p)
-	} else {
-		err = f.read(cmd, topic, start, filter, p)
+		return f.Explain(f.member(cmd, topic, start, filter, p))
 	}
-	return f.Explain(err)
+	cluster := command.ClusterFlags{Connection: f.Connection}
+	queues, err := cluster.Queues(cmd.Context(), topic, f.queues...)
+	if f.follow && len(queues) > 0 && err != nil { // RocketMQ's name servers do not list a broker while it restarts.
+		cmd.PrintErrf("goddard: %v\n", err)
+	} else if err != nil {
+		return err
+	}
+	return f.Explain(f.read(cmd, topic, queues, start, filter, p))
 }
 
 // checkTopic returns an error if no broker has the topic, or if the brokers refuse the group, because a member would wait forever. It
@@ -189,13 +194,9 @@ func (f *consumeFlags) start(now time.Time) (client.Start, error) {
 }
 
 // read prints messages without joining a group.
-func (f *consumeFlags) read(cmd *cobra.Command, topic string, start client.Start, filter client.Filter, p *printer) error {
+func (f *consumeFlags) read(cmd *cobra.Command, topic string, queues []client.Queue, start client.Start, filter client.Filter, p *printer) error {
 	options := []client.ReaderOption{f.Option(), client.StartAt(start), client.ReadFilter(filter)}
-	for _, text := range f.queues {
-		q, err := ParseQueue(topic, text)
-		if err != nil {
-			return err
-		}
+	for _, q := range queues {
 		options = append(options, client.ReadQueues(q))
 	}
 	if !f.follow {
@@ -203,7 +204,7 @@ func (f *consumeFlags) read(cmd *cobra.Command, topic string, start client.Start
 	}
 	r, err := client.NewReader(topic, options...)
 	if err != nil {
-		return err
+		return command.AsUsage(err)
 	}
 	defer func() { _ = r.Close() }()
 	if err := f.checkTopic(cmd, topic); err != nil { // now that all flags are known to be valid

@@ -42,9 +42,9 @@ func (f *ChoiceFlags) addTo(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringVar(&f.id, "id", "", "only the message with this unique id, offset id, or offset id before its first retry")
 	flags.StringVarP(&f.Key, "key", "k", "", "only messages with this key")
-	flags.StringArrayVar(&f.offsets, "offset", nil, "only the dead letter at BROKER:QUEUE@OFFSET; can be repeated")
+	flags.StringArrayVar(&f.offsets, "offset", nil, "only the dead letter at [BROKER:]QUEUE@OFFSET; can be repeated")
 	flags.StringArrayVar(&f.From, "from", nil, "where to start: a time (2026-01-31T08:00:00, @SECONDS, @MILLISECONDS), a duration before now (10m), or\n"+
-		"BROKER:QUEUE@OFFSET, which can be repeated and selects only the named queues")
+		"[BROKER:]QUEUE@OFFSET, which can be repeated and selects only the named queues")
 	flags.StringVar(&f.Until, "until", "", "only messages that became dead letters before this time")
 }
 

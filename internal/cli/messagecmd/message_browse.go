@@ -18,7 +18,7 @@ func newMessageBrowse() *cobra.Command {
 		Long: "Print the existing messages of a topic, as 'goddard consume' does without a group. This does not\n" +
 			"affect consumer groups.",
 		Example: "  goddard message browse orders --from 10m --limit 20\n" +
-			"  goddard message browse orders --queue broker-a:2 --from 1000 --output json",
+			"  goddard message browse orders --queue 2 --from 1000 --output json",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if f.max < 0 {
 				return fmt.Errorf("--limit=%d: want 0 or more", f.max)

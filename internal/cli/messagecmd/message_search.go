@@ -88,6 +88,13 @@ func (f *searchFlags) run(cmd *cobra.Command, topic string) error {
 	if err := f.parseBounds(time.Now()); err != nil {
 		return command.AsUsage(err)
 	}
+	queues, err := f.Queues(cmd.Context(), topic, f.query.Queues...)
+	if err != nil {
+		return err
+	}
+	for i, q := range queues {
+		f.query.Queues[i] = fmt.Sprintf("%s:%d", q.Broker, q.ID)
+	}
 	search, err := messagesearch.New(f.query)
 	if err != nil {
 		return command.AsUsage(err)

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"io"
 	"iter"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -89,7 +88,7 @@ func NewProduce() *cobra.Command {
 	flags.StringVar(&f.keySeparator, "key-separator", "", "the text before the first occurrence of this separator is the key of the message, the rest is its body")
 	flags.BoolVar(&f.tombstone, "tombstone", false, "each MESSAGE or line is a key to delete from a compacted topic, in each queue that has it, unless a flag chooses the queue")
 	flags.BoolVar(&f.shardByKey, "shard-by-key", false, "use the keys of each message as its sharding key, as compacted topics need")
-	flags.StringVar(&f.queue, "queue", "", "queue to send to, BROKER:NUMBER (default: all queues in turn)")
+	flags.StringVar(&f.queue, "queue", "", "queue to send to: "+command.QueueSyntax+" (default: all queues in turn)")
 	flags.IntVar(&f.count, "count", 1, "how often to send all messages")
 	flags.IntVar(&f.delayLevel, "delay-level", 0, "deliver later: 1 to 18 for 1s 5s 10s 30s 1m..10m 20m 30m 1h 2h (changed by the broker setting messageDelayLevel)")
 	flags.DurationVar(&f.delay, "delay", 0, "deliver after this time, at most three days (requires RocketMQ 5.0; changed by the broker setting timerMaxDelaySec)")
@@ -140,6 +139,14 @@ func (f *produceFlags) run(cmd *cobra.Command, topic string, args []string) erro
 	}
 	defer func() { _ = p.Close() }()
 	command.BeginWork(cmd)
+	if queue != nil {
+		cluster := command.ClusterFlags{Connection: f.Connection, Timeout: f.timeout}
+		named, err := cluster.Queues(cmd.Context(), topic, f.queue)
+		if err != nil {
+			return err
+		}
+		*queue = named[0]
+	}
 	if !f.quiet {
 		f.creation = newCreationNotice(f.Connection, f.timeout, topic)
 		defer f.creation.close()
@@ -206,21 +213,8 @@ func (f *produceFlags) template(topic string) (client.Message, *client.Queue, er
 	case f.queue == "":
 		return m, nil, nil
 	}
-	q, err := ParseQueue(topic, f.queue)
+	q, err := command.ParseQueue(topic, f.queue)
 	return m, &q, err
-}
-
-// ParseQueue parses BROKER:NUMBER.
-func ParseQueue(topic, text string) (client.Queue, error) {
-	i := strings.LastIndexByte(text, ':')
-	if i <= 0 {
-		return client.Queue{}, fmt.Errorf("--queue %s: want BROKER:NUMBER, see 'goddard topic describe %s'", text, topic)
-	}
-	n, err := strconv.ParseInt(text[i+1:], 10, 32)
-	if err != nil || n < 0 {
-		return client.Queue{}, fmt.Errorf("--queue %s: %q is not a queue number, see 'goddard topic describe %s'", text, text[i+1:], topic)
-	}
-	return client.Queue{Topic: topic, Broker: text[:i], ID: int(n)}, nil
 }
 
 // send sends all messages --count times.

@@ -34,7 +34,7 @@ func newConfigGet() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "get [KEY]...",
 		Short:   "Show settings of running servers",
-		Example: "  goddard config get fileReservedTime deleteWhen\n  goddard config get --broker broker-a",
+		Example: "  goddard config get fileReservedTime deleteWhen\n  goddard config get --origin",
 		RunE: func(cmd *cobra.Command, keys []string) error {
 			a, done, err := f.Open()
 			if err != nil {

@@ -35,7 +35,7 @@ func newConfigSet() *cobra.Command {
 			"run or join later get it, too. --broker NAME changes one broker group, and --broker HOST:PORT one\n" +
 			"broker. Both override the value of the cluster until it is set again. Without --join, brokers that\n" +
 			"do not run are not changed.",
-		Example: "  goddard config set fileReservedTime=7d\n  goddard config set brokerPermission=4 --broker broker-b",
+		Example: "  goddard config set fileReservedTime=7d",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			values := map[string]string{}
 			for _, text := range args {

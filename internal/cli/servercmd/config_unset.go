@@ -28,7 +28,7 @@ func newConfigUnset() *cobra.Command {
 			"With --broker, only the value of one broker group or one broker is discarded, and a value of the\n" +
 			"cluster applies again. In a cluster that was started with --join, brokers that do not run follow\n" +
 			"when they start.",
-		Example: "  goddard config unset maxMessageSize\n  goddard config unset brokerPermission --broker broker-b",
+		Example: "  goddard config unset maxMessageSize",
 		RunE: func(cmd *cobra.Command, keys []string) error {
 			for _, key := range keys {
 				if key == "" || strings.ContainsAny(key, "=: ") {

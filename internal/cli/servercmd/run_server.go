@@ -6,7 +6,7 @@ package servercmd
 import "github.com/spf13/cobra"
 
 func NewServer() *cobra.Command {
-	return newRunCommand(&cobra.Command{
+	cmd := newRunCommand(&cobra.Command{
 		Use:   "server",
 		Short: "Start a name server, a broker, the gRPC endpoint and the web console in one process",
 		Long: `Start a name server, a broker, the gRPC endpoint and the web console in one process, with a common
@@ -32,4 +32,6 @@ RocketMQ's default is ASYNC_FLUSH).`,
   goddard server --data /var/lib/goddard --listen 0.0.0.0 --advertise 203.0.113.7
   goddard server -c broker.conf --set flushDiskType=ASYNC_FLUSH`,
 	}, roles{nameServer: true, broker: true, console: true, proxy: true})
+	cmd.SetUsageFunc(printServerUsage)
+	return cmd
 }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
@@ -50,7 +51,17 @@ func newTopicExport() *cobra.Command {
 		Example: "  goddard topic export orders --file orders.jsonl\n" +
 			"  goddard topic export orders --from 2h | gzip > orders.jsonl.gz\n" +
 			"  goddard topic export %DLQ%billing",
-		RunE: func(cmd *cobra.Command, args []string) error { return f.Explain(f.run(cmd, args[0])) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			sel, err := f.selection()
+			if err != nil {
+				return command.AsUsage(err)
+			}
+			queues, err := f.Queues(cmd.Context(), args[0], f.queues...)
+			if err != nil {
+				return err
+			}
+			return f.Explain(f.run(cmd, args[0], queues, sel))
+		},
 	}
 	f.AddWith(cmd, "json")
 	flags := cmd.Flags()
@@ -58,22 +69,23 @@ func newTopicExport() *cobra.Command {
 	flags.StringVar(&f.from, "from", "", "only messages stored since this time (2026-01-31T08:00:00, @SECONDS, @MILLISECONDS) or duration before now (10m)")
 	flags.StringVar(&f.choice.Until, "until", "", "only messages stored up to this time")
 	flags.StringVarP(&f.choice.Key, "key", "k", "", "only messages with this key")
-	flags.StringArrayVar(&f.queues, "queue", nil, "only this queue, BROKER:NUMBER; can be repeated")
+	flags.StringArrayVar(&f.queues, "queue", nil, "only this queue: "+command.QueueSyntax+"; can be repeated")
 	flags.BoolVar(&f.latest, "latest", false, "only the newest message of each key, without deleted keys")
 	return cmd
 }
 
-func (f *exportFlags) run(cmd *cobra.Command, topic string) error {
+// selection converts the flags that select messages within their queues.
+func (f *exportFlags) selection() (messageadmin.Selection, error) {
 	if f.from != "" {
 		if _, err := command.ParseTime(f.from, time.Now()); err != nil {
-			return command.Usagef("--from %s: %w", f.from, err)
+			return messageadmin.Selection{}, fmt.Errorf("--from %s: %w", f.from, err)
 		}
 		f.choice.From = []string{f.from}
 	}
-	sel, err := f.choice.Selection(time.Now())
-	if err != nil {
-		return command.AsUsage(err)
-	}
+	return f.choice.Selection(time.Now())
+}
+
+func (f *exportFlags) run(cmd *cobra.Command, topic string, queues []client.Queue, sel messageadmin.Selection) error {
 	a, done, err := f.Open()
 	if err != nil {
 		return err
@@ -84,7 +96,7 @@ func (f *exportFlags) run(cmd *cobra.Command, topic string) error {
 	if err != nil {
 		return err
 	}
-	if spans, err = f.narrow(cmd.Context(), a, topic, spans, &sel); err != nil {
+	if spans, err = f.narrow(cmd.Context(), a, topic, queues, spans, &sel); err != nil {
 		return errors.Join(err, missed)
 	}
 	var last messageadmin.LastValues
@@ -132,20 +144,16 @@ func (f *exportFlags) run(cmd *cobra.Command, topic string) error {
 
 // narrow returns the parts of the queues that the flags select.
 func (f *exportFlags) narrow(
-	ctx context.Context, a *admin.Conn, topic string, all []topicadmin.QueueSpan, sel *messageadmin.Selection,
+	ctx context.Context, a *admin.Conn, topic string, queues []client.Queue, all []topicadmin.QueueSpan, sel *messageadmin.Selection,
 ) ([]topicadmin.QueueSpan, error) {
 	if len(all) == 0 {
 		return nil, fmt.Errorf("topic %s has no queues", topic)
 	}
 	chosen := map[int]bool{}
-	for _, text := range f.queues {
-		q, err := messagecmd.ParseQueue(topic, text)
-		if err != nil {
-			return nil, command.AsUsage(err)
-		}
+	for _, q := range queues {
 		i := slices.IndexFunc(all, func(s topicadmin.QueueSpan) bool { return s.Broker.Name == q.Broker && int(s.QueueID) == q.ID })
 		if i < 0 {
-			return nil, fmt.Errorf("--queue %s: there is no such queue, see 'goddard topic describe %s'", text, topic)
+			return nil, fmt.Errorf("--queue %s:%d: there is no such queue, see 'goddard topic describe %s'", q.Broker, q.ID, topic)
 		}
 		chosen[i] = true
 	}
