@@ -8,7 +8,7 @@
 // The operations, such as creating a consumer group, are functions that take a Conn. They are in the following
 // subpackages. Each may import the ones to its left, but not the ones to its right:
 //
-//	topicadmin, groupadmin, messageadmin, userrequest, safety, clusteradmin, accessadmin
+//	topicadmin, groupadmin, messageadmin, groupcause, userrequest, safety, clusteradmin, accessadmin
 //
 // The Go SDK imports topicadmin, groupadmin, messageadmin and userrequest. These four must not import server code,
 // because it would become part of every application that uses the SDK.

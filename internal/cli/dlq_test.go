@@ -112,7 +112,8 @@ func TestDLQCommands(t *testing.T) {
 			[]string{"broker-a:0@1  " + ids[1] + "  resent to orders  broker-a:0@3\n", "1 dead letter resent; the originals remain"}, ""},
 		{"resend two to the group", []string{"resend", "billing", "--offset", "0@0", "--offset", "broker-a:0@2", "--to-group", "--rate", "1000", "-o", "json"}, exitOK,
 			[]string{`"offset":0,"id":"` + ids[0] + `","topic":"orders","done":"resent","toBroker":"broker-a","toQueue":0,"toOffset":0}`, `"offset":2`}, ""},
-		{"they are still there", []string{"list"}, exitOK, []string{"3 dead letters\n"}, ""},
+		{"they are still there", []string{"list"}, exitOK, []string{"RESENT\n", "  3\n3 dead letters, 3 resent\n"}, ""},
+		{"resends as JSON", []string{"list", "-o", "json"}, exitOK, []string{`"resent":3}],"resent":3}`}, ""},
 	} {
 		got := run(t, c, "", append([]string{"dlq"}, step.args...)...)
 		if got.code != step.code {

@@ -37,7 +37,7 @@ func TestGroupCheck(t *testing.T) {
 	must(t, c, "", "topic", "create", "jobs", "-q", "1")
 	must(t, c, "", "group", "create", "workers")
 	must(t, c, "", "group", "create", "idle")
-	must(t, c, "", "produce", "jobs", "a")
+	must(t, c, "", "produce", "jobs", "a", "--keys", "job-1")
 	waitFor(t, "the first look", func() bool { return run(t, c, "", "group", "check").code == exitOK })
 	if got := must(t, c, "", "group", "check"); got != "no faults in consumer groups (0 with members)\n" {
 		t.Errorf("printed %q", got)
@@ -65,8 +65,12 @@ func TestGroupCheck(t *testing.T) {
 		}
 	}()
 	var got said
-	waitFor(t, "a fault", func() bool { got = run(t, c, "", "group", "check", "workers"); return got.code == exitFailed })
-	want := regexp.MustCompile(`^BROKER +GROUP +KIND +SINCE +WHAT\nbroker-a +workers +stuck_member +\S+ \S+ +client \S+ commits no progress in queue 0 of topic jobs, where 1 messages have waited for \S+; the last pull was \S+ ago\n$`)
+	waitFor(t, "a fault", func() bool {
+		got = run(t, c, "", "group", "check", "workers")
+		return strings.Contains(got.out, "hung handler")
+	})
+	want := regexp.MustCompile(`(?s)^BROKER +GROUP +KIND +SINCE +WHAT\nbroker-a +workers +stuck_member +\S+ \S+ +client \S+ does not get past ` +
+		`the message at broker-a:0@0 of topic jobs \(key job-1, id \w+, age \w+\)\n\n.*--stack\n.*--queue broker-a:0 --offset 0 --dead-letter\n`)
 	if !want.MatchString(got.out) || !strings.Contains(got.err, "1 fault of consumer groups") {
 		t.Errorf("printed %q, said %q", got.out, got.err)
 	}
@@ -81,6 +85,9 @@ func TestGroupCheck(t *testing.T) {
 	}
 	if f := line.Faults; line.Broker != "broker-a" || len(line.GroupNames) != 1 || len(f) != 1 || f[0].Kind != protocol.FaultStuckMember || f[0].Group != "workers" || f[0].Waiting != 1 {
 		t.Errorf("%+v", line)
+	}
+	if !strings.Contains(got.out, `"remedy":"skip-repeats"`) || !strings.Contains(got.out, `"key":"job-1"`) {
+		t.Errorf("the JSON lacks the message: %s", got.out)
 	}
 	if got := must(t, c, "", "group", "check", "idle"); got != "no faults in group idle\n" {
 		t.Errorf("printed %q", got)

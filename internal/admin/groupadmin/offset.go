@@ -33,6 +33,8 @@ type OffsetPlan struct {
 	// notify is set if members get the offsets at once. A member that is stuck at a message stops pulling when its cache is full, and
 	// would never get them with a pull.
 	notify bool
+	// verify, if set, returns an error if the plan has become outdated, for example while the user was asked to confirm it.
+	verify func(context.Context) error
 }
 
 // latest is the time that brokers read as the end of a queue.
@@ -45,6 +47,8 @@ type OffsetChange struct {
 	QueueID    int32
 	From, To   int64 // From is 0 if the group has no offset
 	First, End int64 // offsets of the first message in the queue and after the last one
+	// Busy is the id of a pull consumer that cannot continue after a skip until its handler returns, or "".
+	Busy string
 
 	ahead finishedAhead
 	lite  *liteChange // set if QueueID is protocol.AllLiteTopics
@@ -275,6 +279,11 @@ func PlanClone(ctx context.Context, a *admin.Conn, t admin.Target, from, to stri
 // SetOffsets applies a plan and returns the brokers that applied it completely. Running members continue at the new offsets. Brokers
 // that lack the group get it, with its settings at another one.
 func SetOffsets(ctx context.Context, a *admin.Conn, plan *OffsetPlan) ([]admin.Broker, error) {
+	if plan.verify != nil {
+		if err := plan.verify(ctx); err != nil {
+			return nil, err
+		}
+	}
 	var brokers []admin.Broker
 	for i := range plan.Changes {
 		if b := plan.Changes[i].Broker; !slices.Contains(brokers, b) {

@@ -93,9 +93,10 @@ func planPullSkip(ctx context.Context, a *admin.Conn, t admin.Target, s *Skip, s
 	noteFamily(ctx, a, queues, s.Group)
 	q := queues[0]
 	c := OffsetChange{Broker: q.broker, Topic: s.Topic, QueueID: q.id, From: q.committed, First: q.first, End: q.end, ahead: q.ahead}
+	works := readWorks(ctx, a, t, s, true)
 	next := max(q.committed, q.first)
 	if s.Offset != nil {
-		if next = max(next, reportedOffset(ctx, a, t, s)); next != *s.Offset {
+		if next = works.next(next); next != *s.Offset {
 			return nil, s.check(0)
 		}
 		c.From = next
@@ -106,38 +107,63 @@ func planPullSkip(ctx context.Context, a *admin.Conn, t admin.Target, s *Skip, s
 	if c.To = next + s.Count; s.DeadLetter {
 		c.skip, skip.request.Offset, skip.request.CopyOnly = skip, next, true
 	}
-	return &OffsetPlan{Group: s.Group, notify: true, Changes: []OffsetChange{c}}, nil
+	for client, w := range works {
+		switch skipped := w.Offset < c.To; {
+		case w.State == WorkEarlier, w.State == WorkHolds && skipped:
+			c.Busy = client
+		case w.State == WorkConcurrent && skipped:
+			a.Notice("member %q consumes concurrently, so it gets the later messages of the queue again, also those that it has handled", client)
+		}
+	}
+	plan := &OffsetPlan{Group: s.Group, notify: true, Changes: []OffsetChange{c}}
+	if s.Offset != nil {
+		plan.verify = func(ctx context.Context) error { return s.verifyNext(ctx, a, t) }
+	}
+	return plan, nil
 }
 
-// reportedOffset returns the offset at which an ordered member says that it is, or 0. Members commit only every few seconds.
-func reportedOffset(ctx context.Context, a *admin.Conn, t admin.Target, s *Skip) (next int64) {
+// verifyNext returns an error if s.Offset is no longer the next message of a group that pulls.
+func (s *Skip) verifyNext(ctx context.Context, a *admin.Conn, t admin.Target) error {
+	works := readWorks(ctx, a, t, s, false)
+	queues, err := queuesOf(ctx, a, t, s.Group, s.Topic, &s.Queue)
+	if err != nil {
+		return err
+	}
+	if works.next(max(queues[0].committed, queues[0].first)) != *s.Offset {
+		return s.check(0)
+	}
+	return nil
+}
+
+// works holds what the members of a group do in one queue, by client id.
+type works map[string]Work
+
+// readWorks asks the members about the queue of s. It leaves out broadcasting members, which have offsets of their own.
+func readWorks(ctx context.Context, a *admin.Conn, t admin.Target, s *Skip, stacks bool) works {
 	members, _ := ReadMembers(ctx, a, t, s.Group) // without members the committed offset counts
-	if members == nil {
-		return 0
+	if members == nil || members.Model == protocol.Broadcasting {
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	for _, m := range Consumers(ctx, a, members, s.Group, false) {
-		if offset, ok := m.CurrentOffset(protocol.MessageQueue{Topic: s.Topic, BrokerName: s.Queue.Broker, QueueID: s.Queue.ID}); ok {
-			next = max(next, offset)
+	all := works{}
+	for _, m := range Consumers(ctx, a, members, s.Group, stacks) {
+		all[m.ClientID] = m.WorkIn(protocol.MessageQueue{Topic: s.Topic, BrokerName: s.Queue.Broker, QueueID: s.Queue.ID})
+	}
+	return all
+}
+
+// next returns the offset of the group's first unfinished message. It can exceed the committed offset, because members
+// commit only every few seconds.
+func (all works) next(committed int64) int64 {
+	next := committed
+	for _, w := range all {
+		next = max(next, w.Committed)
+		if w.HasMessage() || w.State == WorkWaits {
+			next = max(next, w.Offset)
 		}
 	}
 	return next
-}
-
-// CurrentOffset returns the offset of the message that an ordered pull consumer works on. ok is false if there is none.
-func (m *Consumer) CurrentOffset(q protocol.MessageQueue) (offset int64, ok bool) {
-	if m.Info == nil || m.Info.Properties[protocol.PropConsumeOrderly] != "true" {
-		return 0, false
-	}
-	switch info := m.Info.MQTable[q]; {
-	case info.Droped:
-		return 0, false
-	case info.TransactionMsgCount > 0: // Java's client moves the messages there while its listener has them
-		return info.TransactionMsgMinOffset, true
-	default:
-		return info.CachedMsgMinOffset, info.CachedMsgCount > 0
-	}
 }
 
 // send sends the request with a code, and stores its effect.

@@ -47,9 +47,12 @@ broker found:
   holds_log              unread messages hold half of the space for the log, so sends may soon be refused; also for
                          groups without members
 
-Causes are listed before their symptoms. Groups that are throttled by their quota, have paused
-members, have unread messages and consume nothing, or have offsets in a topic that they no longer
-subscribe to are listed too, but that is not a fault.
+Causes are listed before their symptoms. A blocking message or a stuck member is listed once for all
+brokers, with the message's key, id and age if you may read the topic, and with the remedy.
+
+Groups that are throttled by their quota, have paused members, have unread messages and consume
+nothing, or have offsets in a topic that they no longer subscribe to are listed too, but that is not
+a fault.
 
 Brokers check every 10 seconds (consumerGroupCheckInterval). In broadcasting mode, clients store the
 offsets, and only the first four faults are detected. The exit code is 1 if there are faults.`,
@@ -86,7 +89,8 @@ offsets, and only the first four faults are detected. The exit code is 1 if ther
 			for broker, c := range all {
 				counts[broker] = len(c.Groups)
 			}
-			return errors.Join(printCheck(cmd, f.Output.Value, group, checks, counts, readDelays(cmd.Context(), a, checks)), command.WithRights(f.Explain(err), CheckRights))
+			delays := readDelays(cmd.Context(), a, f.Target, checks)
+			return errors.Join(printCheck(cmd, f.Output.Value, group, checks, counts, delays), command.WithRights(f.Explain(err), CheckRights))
 		},
 	}
 	f.AddTo(cmd)
@@ -147,16 +151,15 @@ type brokerCheck struct {
 	Blocking []blockingLine `json:"blockingMessages,omitempty"`
 }
 
-// printCheck prints one line for each problem, or with json one line for each broker. If there are problems, it returns
+// printCheck prints one line for each cause, or with json one line for each broker. If there are problems, it returns
 // an error with their number.
 func printCheck(cmd *cobra.Command, format, group string, checks map[string]*protocol.GroupCheck, counts map[string]int, delays groupDelays) error {
 	out := cmd.OutOrStdout()
-	faults, unseen := 0, []string{}
+	faults, unseen := len(delays.causes), []string{}
 	groups := map[string]bool{} // members are connected to all brokers
-	list := render.Table{Head: []string{"BROKER", "GROUP", "KIND", "SINCE", "WHAT"}}
 	for _, broker := range slices.Sorted(maps.Keys(checks)) {
 		c := checks[broker]
-		faults += len(c.Faults) + c.More
+		faults += c.More
 		for _, name := range c.Groups {
 			groups[name] = true
 		}
@@ -165,20 +168,20 @@ func printCheck(cmd *cobra.Command, format, group string, checks map[string]*pro
 		}
 		if format == "json" {
 			blocking := slices.DeleteFunc(slices.Clone(delays.Blocking), func(b blockingLine) bool { return b.Broker != broker })
-			if err := render.PrintJSON(out, brokerCheck{broker, c, counts[broker], blocking}); err != nil {
+			shown := *c
+			shown.Faults = delays.faultsAt(broker)
+			if err := render.PrintJSON(out, brokerCheck{broker, &shown, counts[broker], blocking}); err != nil {
 				return err
 			}
-			continue
 		}
-		for _, fault := range c.Faults {
-			list.Add(broker, fault.Group, fault.Kind, render.Moment(fault.Since).String(), fault.Text)
-		}
-	}
-	if err := list.Print(out); err != nil {
-		return err
 	}
 	if format != "json" {
-		if err := delays.print(out); err != nil {
+		list := render.Table{Head: []string{"BROKER", "GROUP", "KIND", "SINCE", "WHAT"}}
+		for i := range delays.causes {
+			c := &delays.causes[i]
+			list.Add(strings.Join(c.Brokers(), ","), c.Group, c.Kind, render.Moment(c.Since).String(), causeText(c))
+		}
+		if err := errors.Join(list.Print(out), delays.print(out)); err != nil {
 			return err
 		}
 	}

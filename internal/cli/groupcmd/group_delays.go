@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/groupcause"
 	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -23,6 +23,8 @@ type groupDelays struct {
 	Blocking  []blockingLine      `json:"blockingMessages,omitempty"`
 	Throttled map[string]int64    `json:"throttled,omitempty"` // messages per second, by group
 	Paused    map[string][]string `json:"paused,omitempty"`    // client ids and hosts, by group
+
+	causes []groupcause.Cause
 }
 
 // blockingLine is the JSON form of a blocking message. The fields from ID on are missing if the user may not read the message.
@@ -31,6 +33,8 @@ type blockingLine struct {
 	Topic  string `json:"topic"`
 	Broker string `json:"broker"`
 	protocol.BlockingMessage
+	Remedy groupcause.Remedy `json:"remedy"`
+
 	ID       string        `json:"id,omitempty"`
 	Key      string        `json:"key,omitempty"`      // OrderKey, or else Keys
 	OrderKey string        `json:"orderKey,omitempty"` // message group, sharding key or lite topic
@@ -38,33 +42,66 @@ type blockingLine struct {
 	Stored   render.Moment `json:"storedAt,omitzero"`
 }
 
-// maxBlockingRead is the number of blocking messages that one command reads.
-const maxBlockingRead = 200
-
-// readDelays collects the delays in the results of some brokers, and reads the blocking messages.
-func readDelays(ctx context.Context, a *admin.Conn, checks map[string]*protocol.GroupCheck) groupDelays {
+// readDelays collects the delays in the results of some brokers, and finds the causes of their faults.
+func readDelays(ctx context.Context, a *admin.Conn, t admin.Target, checks map[string]*protocol.GroupCheck) groupDelays {
 	d := groupDelays{Throttled: map[string]int64{}, Paused: map[string][]string{}}
 	for _, broker := range admin.SortedKeys(checks) {
 		maps.Copy(d.Throttled, checks[broker].Throttled)
 		maps.Copy(d.Paused, checks[broker].Paused)
-		for _, f := range checks[broker].Faults {
-			var masters []admin.Broker
-			if len(f.Blocking) > 0 && len(d.Blocking) < maxBlockingRead {
-				masters, _ = a.MastersOfTopic(ctx, admin.Target{Broker: broker}, f.Topic) // a message that cannot be read can still be skipped
+	}
+	finder := groupcause.Finder{Admin: a, Target: t}
+	d.causes, _ = finder.Causes(ctx, groupcause.FaultsIn(checks))
+	for i := range d.causes {
+		for _, b := range d.causes[i].Blockers {
+			line := blockingLine{Group: d.causes[i].Group, Topic: b.Topic, Broker: b.Broker, BlockingMessage: b.BlockingMessage, Remedy: b.Remedy}
+			if !b.Stored.IsZero() {
+				line.ID, line.Stored = b.ID, render.Moment(b.Stored.UnixMilli())
+				line.OrderKey, line.Keys = b.OrderKey, b.Keys
+				line.Key = cmp.Or(b.OrderKey, strings.Join(b.Keys, " "))
 			}
-			for _, b := range f.Blocking {
-				line := blockingLine{Group: f.Group, Topic: f.Topic, Broker: broker, BlockingMessage: b}
-				if len(masters) > 0 {
-					if m, err := messageadmin.InQueue(ctx, a, masters[0], f.Topic, b.QueueID, b.Offset); err == nil {
-						line.ID, line.Key, line.Stored = m.ID(), cmp.Or(m.OrderKey(), strings.Join(m.Keys(), " ")), render.Moment(m.StoreTimestamp)
-						line.OrderKey, line.Keys = m.OrderKey(), m.Keys()
-					}
-				}
-				d.Blocking = append(d.Blocking, line)
-			}
+			d.Blocking = append(d.Blocking, line)
 		}
 	}
 	return d
+}
+
+// faultsAt returns the faults at a broker, except those that are only symptoms.
+func (d *groupDelays) faultsAt(broker string) []protocol.GroupFault {
+	faults := []protocol.GroupFault{}
+	for i := range d.causes {
+		for _, f := range d.causes[i].Parts {
+			if f.Broker == broker {
+				faults = append(faults, f.GroupFault)
+			}
+		}
+	}
+	return faults
+}
+
+// causeText describes a cause in one line.
+func causeText(c *groupcause.Cause) string {
+	switch {
+	case c.Hangs:
+		return fmt.Sprintf("the handler of client %s has not returned from an earlier message, and %d wait: "+
+			"a skip does not help, the member needs a restart", c.StuckMember(), c.Waiting)
+	case len(c.Blockers) == 0 && len(c.Parts) > 1:
+		return fmt.Sprintf("%s; in all topics and at all brokers, %d wait", c.Text, c.Waiting)
+	case len(c.Blockers) == 0:
+		return c.Text
+	}
+	b := &c.Blockers[0]
+	text := "the group"
+	if b.Client != "" {
+		text = "client " + b.Client
+	}
+	text += fmt.Sprintf(" does not get past the message at %s of topic %s", b.Place(), b.Topic)
+	if !b.Stored.IsZero() {
+		text += fmt.Sprintf(" (key %s, id %s, age %s)", cmp.Or(b.ShortKey(), "-"), b.ShortID(), max(time.Since(b.Stored), 0).Round(time.Second))
+	}
+	if len(c.Blockers) > 1 {
+		text += fmt.Sprintf("; further blocking messages: %d", len(c.Blockers)-1)
+	}
+	return text
 }
 
 func (d *groupDelays) print(out io.Writer) error {
@@ -80,21 +117,56 @@ func (d *groupDelays) print(out io.Writer) error {
 			if b.Beyond > 0 {
 				waiting += fmt.Sprintf(", and %d of any key", b.Beyond)
 			}
+			stored, deliveries := "-", "-"
+			if b.Stored != 0 {
+				stored = b.Stored.Ago(time.Now())
+			}
+			if b.Deliveries > 0 { // Brokers do not count the deliveries of pulls.
+				deliveries = fmt.Sprint(b.Deliveries)
+			}
 			rows.Add(b.Group, b.Topic, fmt.Sprintf("%s:%d", b.Broker, b.QueueID), fmt.Sprint(b.Offset), cmp.Or(render.Readable(b.ID), "-"), cmp.Or(render.Readable(b.OrderKey), "-"),
-				cmp.Or(render.Readable(strings.Join(b.Keys, " ")), "-"), b.Stored.Ago(time.Now()), fmt.Sprint(b.Deliveries), waiting)
+				cmp.Or(render.Readable(strings.Join(b.Keys, " ")), "-"), stored, deliveries, waiting)
 		}
 		text.WriteString("\n")
 		if err := rows.Print(&text); err != nil {
 			return err
 		}
-		b := d.Blocking[0]
-		if b.ID != "" { // producers choose ids, so the id is quoted for the shell
-			render.Fprintf(&text, "\nORDERED WITHIN is the message group, sharding key or lite topic, which --key does not search. View the message:\n"+
-				"  goddard message get '%s' --topic '%s'\n", strings.ReplaceAll(render.Readable(b.ID), "'", `'\''`), b.Topic)
-		}
-		render.Fprintf(&text, "\nCorrect the handler, or set the message aside:\n  goddard offset skip '%s' '%s' --queue %s:%d --offset %d --dead-letter\n",
-			b.Group, b.Topic, b.Broker, b.QueueID, b.Offset)
+		d.Blocking[0].printRemedy(&text)
 	}
 	_, err := io.WriteString(out, text.String())
 	return err
+}
+
+// printRemedy prints the commands that show and skip the message, and what a skip achieves.
+func (b *blockingLine) printRemedy(text *strings.Builder) {
+	text.WriteString("\n")
+	if b.OrderKey != "" {
+		text.WriteString("ORDERED WITHIN is the message group, sharding key or lite topic, which --key does not search. ")
+	}
+	if b.ID != "" {
+		render.Fprintf(text, "View the message:\n  goddard message get %s --topic '%s'\n", shellWord(b.ID), b.Topic)
+	}
+	if b.Client != "" {
+		render.Fprintf(text, "See where the handler is:\n  goddard client describe '%s' %s --stack\n", b.Group, shellWord(b.Client))
+	}
+	if b.Remedy == groupcause.RemedyNoSkip {
+		text.WriteString("The group has deliver.to=all, so it cannot skip a single message. Correct the handler, and restart the member.\n")
+		return
+	}
+	render.Fprintf(text, "Correct the handler, or set the message aside:\n  goddard offset skip '%s' '%s' --queue %s:%d --offset %d --dead-letter\n",
+		b.Group, b.Topic, b.Broker, b.QueueID, b.Offset)
+	switch member := render.Readable(b.Client); b.Remedy {
+	case groupcause.RemedyRepeats:
+		render.Fprintf(text, "The queue then continues, and later messages that were handled are delivered again. "+
+			"To free the hung handler, member %s needs a restart.\n", member)
+	case groupcause.RemedyRestart:
+		render.Fprintf(text, "A skip does not free the handler, so member %s needs a restart after it.\n", member)
+	case groupcause.RemedyUnknown:
+		render.Fprintf(text, "Member %s does not report its state. If it does not continue after the skip, it needs a restart.\n", member)
+	}
+}
+
+// shellWord quotes a text that a client has chosen, such as an id, for the shell.
+func shellWord(text string) string {
+	return "'" + strings.ReplaceAll(render.Readable(text), "'", `'\''`) + "'"
 }

@@ -145,7 +145,7 @@ func describeGroup(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, g
 	checks, _ := groupadmin.CheckGroups(ctx, a, f.Target, group) // Java brokers do not know the request
 	d.Lanes = laneLines(checks)
 	if d.Lag > 0 {
-		d.groupDelays = readDelays(ctx, a, checks)
+		d.groupDelays = readDelays(ctx, a, f.Target, checks)
 	}
 	if paused := configs.PausedMembers(); len(paused) > 0 {
 		d.Paused = map[string][]string{group: paused}

@@ -76,6 +76,10 @@ func noteSkipOutcome(cmd *cobra.Command, p *groupadmin.OffsetPlan, planned int64
 		if client := p.Changes[i].Holder(); client != "" {
 			cmd.PrintErrf("goddard: push consumer %s still retries the message from its memory: restart it, so that the later messages that it has received continue\n", render.Readable(client))
 		}
+		if client := p.Changes[i].Busy; client != "" {
+			cmd.PrintErrf("goddard: a skip does not end the running handler of member %s: if that hangs, the member needs a restart\n",
+				render.Readable(client))
+		}
 	}
 	if planned > 0 {
 		cmd.PrintErrf("goddard: finished meanwhile, and so not skipped: %s\n", render.Counted(planned, "message"))

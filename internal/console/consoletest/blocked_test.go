@@ -104,7 +104,7 @@ func TestDeadLetterOfAMessageThatBlocksItsKey(t *testing.T) {
 	var p groupops.GroupPage
 	eventually(t, "the message is the only reason", func() bool {
 		r.must("GET", "/groups/billing", nil, &p)
-		return len(p.Blocked) == 1 && len(p.Reasons) == 1 && strings.Contains(p.Reasons[0].Text, "offset 0")
+		return len(p.Blocked) == 1 && len(p.Reasons) == 1 && strings.Contains(p.Reasons[0].Text, "broker-a:0@0 of topic orders. Key: customer-7")
 	})
 	if b := p.Blocked[0]; b.Key != "customer-7" || b.Waiting != 1 || b.Message.Stored.IsZero() || p.Members != 1 {
 		t.Errorf("blocked: %+v; %d members", b, p.Members)
@@ -117,7 +117,7 @@ func TestDeadLetterOfAMessageThatBlocksItsKey(t *testing.T) {
 			t.Fatalf("skip: %d %s, want %d", status, text, want)
 		}
 	}
-	if page := r.page("/groups/billing"); strings.Contains(page, "has not been acknowledged") || !strings.Contains(page, "broker-a:0@0 of topic orders was made a dead letter") {
+	if page := r.page("/groups/billing"); strings.Contains(page, "does not get past") || !strings.Contains(page, "broker-a:0@0 of topic orders was made a dead letter") {
 		t.Errorf("the page has the fault, or lacks the note:\n%s", page)
 	}
 	snaps, _ := r.console.Watcher.Snapshots(t.Context())

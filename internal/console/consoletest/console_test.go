@@ -25,6 +25,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/audit"
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupcause"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/broker"
@@ -683,7 +684,7 @@ func TestIdleGroups(t *testing.T) {
 			"reported":   {Lag: 5, Behind: time.Hour},
 			"stopped":    {Lag: 5, Behind: time.Hour, Stopped: true},
 		},
-		Faults: []watch.GroupFault{{GroupFault: protocol.GroupFault{Group: "reported", Text: "Its members are stuck."}}},
+		Faults: []groupcause.Cause{{Fault: groupcause.Fault{GroupFault: protocol.GroupFault{Group: "reported", Text: "Its members are stuck."}}}},
 	}
 	if got := s.GroupsThat(s.Idle); !slices.Equal(got, []string{"no-members"}) {
 		t.Errorf("idle groups: %v", got)

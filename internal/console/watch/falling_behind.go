@@ -4,16 +4,11 @@
 package watch
 
 import (
+	"github.com/goddard-mq/goddard/internal/admin/groupcause"
 	"github.com/goddard-mq/goddard/internal/console/naming"
 	"github.com/goddard-mq/goddard/internal/observe/lagtrend"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
-
-// GroupFault is a fault of a consumer group at one broker.
-type GroupFault struct {
-	protocol.GroupFault
-	Broker string
-}
 
 // consumption identifies a group that consumes a topic at a broker.
 type consumption struct{ group, topic, broker string }
@@ -54,13 +49,14 @@ func (old JavaTrends) Observe(s *Snapshot, all map[string]map[protocol.MessageQu
 			trend.Add(r)
 		}
 		if growth, behind := trend.FallsBehind(); behind {
-			s.Faults = append(s.Faults, GroupFault{Broker: at.broker, GroupFault: protocol.GroupFault{
+			fault := protocol.GroupFault{
 				Kind:    protocol.FaultFallingBehind,
 				Group:   at.group,
 				Topic:   at.topic,
 				Waiting: growth.Lag,
 				Rates:   &protocol.LagRates{In: growth.In, Out: growth.Out},
-			}})
+			}
+			s.Faults = append(s.Faults, groupcause.Cause{Fault: groupcause.Fault{GroupFault: fault, Broker: at.broker}})
 		}
 	}
 	return next

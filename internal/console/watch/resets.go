@@ -33,6 +33,7 @@ type Reset struct {
 	Place      string `json:"place,omitempty" doc:"position of the skipped message, in the form broker:queue@offset; present only if a single message was skipped by its position"`
 	DeadLetter bool   `json:"deadLetter,omitempty" doc:"true if the skipped message was stored as a dead letter"`
 	Holder     string `json:"holder,omitempty" doc:"client id of a push consumer that keeps retrying the skipped message from memory until you restart that consumer; absent if there is none"`
+	Busy       string `json:"busyMember,omitempty" doc:"client id of a pull consumer that cannot continue until its handler returns from the skipped message, or until you restart it; absent if there is none"`
 
 	Offsets map[protocol.MessageQueue]int64 `json:"-"` // at which the group continued
 }
@@ -47,6 +48,7 @@ func (r *resets) Add(cluster string, plan *groupadmin.OffsetPlan, place string) 
 		c := &plan.Changes[i]
 		x.Topic, x.Skipped, x.Again = c.Topic, x.Skipped+c.Skipped(), x.Again+c.Again()
 		x.DeadLetter, x.Holder = c.DeadLetter(), c.Holder()
+		x.Busy = c.Busy
 		x.Offsets[protocol.MessageQueue{Topic: c.Topic, BrokerName: c.Broker.Name, QueueID: c.QueueID}] = c.To
 	}
 	r.mu.Lock()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/groupcause"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/console/naming"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -33,7 +34,7 @@ type Snapshot struct {
 	Groups      map[string]*GroupState
 	DeadLetters map[string]int64 // by group
 	DeadSpans   map[string][]topicadmin.QueueSpan
-	Faults      []GroupFault
+	Faults      []groupcause.Cause
 	Refused     map[string]refusals        // by address of the broker
 	CPU         map[string]CPUReading      // by address of the broker
 	Drained     map[string]bool            // whether a broker group can be stopped for good
@@ -126,8 +127,8 @@ func (s *Snapshot) Idle(name string) bool {
 }
 
 // FoundFault returns the first fault that the brokers found in a group, or nil.
-func (s *Snapshot) FoundFault(name string) *GroupFault {
-	if i := slices.IndexFunc(s.Faults, func(f GroupFault) bool { return f.Group == name }); i >= 0 {
+func (s *Snapshot) FoundFault(name string) *groupcause.Cause {
+	if i := slices.IndexFunc(s.Faults, func(f groupcause.Cause) bool { return f.Group == name }); i >= 0 {
 		return &s.Faults[i]
 	}
 	return nil

@@ -17,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/groupcause"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/console/naming"
 	"github.com/goddard-mq/goddard/internal/console/resend"
@@ -295,21 +296,25 @@ func (w *ClusterWatch) Ask(ctx context.Context, a *admin.Conn, name string, inte
 	w.delays(ctx, a, s)
 	w.deadLetters(ctx, a, s)
 	checks, checksErr := groupadmin.CheckGroups(ctx, a, target, "") // only Goddard's brokers know it
-	for broker, c := range checks {
-		for _, f := range c.Faults {
-			s.Faults = append(s.Faults, GroupFault{f, broker})
-		}
-	}
-	w.trends = w.trends.Observe(s, progress)
-	slices.SortFunc(s.Faults, func(a, b GroupFault) int {
-		return cmp.Or(cmp.Compare(a.Rank(), b.Rank()), cmp.Compare(b.Waiting, a.Waiting))
-	})
 	s.Drained, _ = clusteradmin.Drained(ctx, a, target)
 	s.GroupsAt = s.At
 	s.Incomplete = cmp.Or(err, topicsErr, ctx.Err()) != nil || errors.Is(checksErr, context.DeadlineExceeded)
 	w.slowTook = [...]time.Duration{time.Since(began), w.slowTook[0], w.slowTook[1]}
+	w.setFaults(ctx, a, s, checks, progress) // It waits for members that hang, which says nothing about the size of the cluster.
 	w.Last = s
 	return s
+}
+
+// setFaults sets the causes of the groups' faults, the most important first.
+func (w *ClusterWatch) setFaults(ctx context.Context, a *admin.Conn, s *Snapshot, checks map[string]*protocol.GroupCheck,
+	progress map[string]map[protocol.MessageQueue]protocol.OffsetWrapper,
+) {
+	finder := groupcause.Finder{Admin: a, Target: admin.Target{Cluster: s.Cluster}}
+	s.Faults, _ = finder.Causes(ctx, groupcause.FaultsIn(checks))
+	w.trends = w.trends.Observe(s, progress)
+	slices.SortStableFunc(s.Faults, func(a, b groupcause.Cause) int {
+		return cmp.Or(cmp.Compare(a.Rank(), b.Rank()), cmp.Compare(b.Waiting, a.Waiting))
+	})
 }
 
 // slowRounds is the number of rounds after which all groups and topics are requested again at the latest.

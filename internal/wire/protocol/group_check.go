@@ -72,7 +72,7 @@ type GroupFault struct {
 	LastPull int64    `json:"lastPull"`          // last pull from Queues by the group, ms; 0: unknown
 	Text     string   `json:"text"`              // description
 
-	Blocking []BlockingMessage `json:"blocking,omitempty"` // with FaultBlockingMessage; those that hold up most messages first
+	Blocking []BlockingMessage `json:"blocking,omitempty"` // with FaultBlockingMessage and FaultStuckMember
 	Rates    *LagRates         `json:"rates,omitempty"`    // with FaultFallingBehind
 }
 
@@ -84,11 +84,11 @@ type LagRates struct {
 	Hindered bool `json:"hindered,omitempty"`
 }
 
-// BlockingMessage is a message that an ordered POP consumer does not get past. It has neither key nor id, which need the right to read the topic.
+// BlockingMessage is a message that a group does not get past. It has neither key nor id, which need the right to read the topic.
 type BlockingMessage struct {
 	QueueID    int32  `json:"queue"`
 	Offset     int64  `json:"offset"`
-	Deliveries int32  `json:"deliveries"`       // a push consumer retries without a further delivery
+	Deliveries int32  `json:"deliveries"`       // 0 with pulls; a push consumer retries without a further delivery
 	Client     string `json:"client,omitempty"` // the push consumer that has the message
 	Waiting    int64  `json:"waiting"`          // later messages of its queue, key or lite topic
 	// Beyond is the number of further messages of any key that wait because the look-ahead of order by key is full.

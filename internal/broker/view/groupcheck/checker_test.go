@@ -464,3 +464,49 @@ func TestCausesComeFirstWithTheirEffect(t *testing.T) {
 		t.Errorf("other topics in a group that pops: %s", text)
 	}
 }
+
+func TestStuckMemberHasItsMessage(t *testing.T) {
+	t.Parallel()
+	g := aGroup()
+	f := newFixture(g)
+	g.Topics[0].Queues[0].PulledAt, g.Topics[0].Queues[0].PulledBy = 1, conn1
+	f.check(0)
+	f.check(time.Hour)
+	want := []protocol.BlockingMessage{{Offset: 4, Client: "c1", Waiting: 5}}
+	if got := f.Faults("G").Faults[0].Blocking; !cmp.Equal(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+	g.OtherGroups = func(_, _ string, _ int32, _, _ int64) int64 { return 1 }
+	f.check(time.Second)
+	if got := f.Faults("G").Faults[0].Blocking; got != nil {
+		t.Errorf("the message of a lane is blamed: %+v", got)
+	}
+}
+
+// Queue 0 is stuck and grows, while the group consumes queue 1.
+func TestLagBehindAStuckMemberIsNotBlamedOnTheRate(t *testing.T) {
+	t.Parallel()
+	for lagElsewhere, want := range map[int64]string{
+		0:   "stuck_member T queue 0 of c1",
+		500: "stuck_member T queue 0 of c1; falling_behind T",
+	} {
+		g := aGroup()
+		g.Consumes = []string{"T"}
+		q, other := &g.Topics[0].Queues[0], &g.Topics[0].Queues[1]
+		q.PulledAt, q.PulledBy = 1, conn1
+		f := newFixture(g)
+		var round int64
+		f.cfg.Limits = func() Limits { return DefaultLimits }
+		f.cfg.Totals = func(_, _ string) (int64, int64) { return 100 * round, q.waiting() + other.waiting() }
+		got := ""
+		for ; round < 30; round++ {
+			q.End += 100
+			other.Committed += 100
+			other.End += 100 + lagElsewhere
+			got = f.check(DefaultLimits.Every)
+		}
+		if got != want {
+			t.Errorf("with %d more unread messages elsewhere in each round: %s", lagElsewhere, got)
+		}
+	}
+}

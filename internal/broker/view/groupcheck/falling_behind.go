@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/observe/lagtrend"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -22,6 +23,10 @@ func (p *pass) checkTrends(g *Group, s *groupState, hindered bool) {
 		return
 	}
 	for _, topic := range g.Consumes {
+		if hindered && p.mostlyStalled(g, s, topic) {
+			delete(s.trends, topic) // The observation begins anew when the queues move again.
+			continue
+		}
 		trend := s.trendOf(topic)
 		if trend.Due(p.now, p.limits.Behind) {
 			consumed, lag := p.cfg.Totals(g.Name, topic)
@@ -38,6 +43,24 @@ func (p *pass) checkTrends(g *Group, s *groupState, hindered bool) {
 		blocked := p.found[key{kind: protocol.FaultBlockingMessage, group: g.Name, topic: topic}] != nil
 		p.add(fallingBehind(g, topic, growth, hindered || blocked), "")
 	}
+}
+
+// mostlyStalled reports whether at least half of a group's lag in a topic is in pulled queues that have not moved for
+// the whole time of observation. Such a lag says nothing about the rate at which the group can consume.
+func (p *pass) mostlyStalled(g *Group, s *groupState, topic string) bool {
+	state := s.topics[topic]
+	i := slices.IndexFunc(g.Topics, func(t Topic) bool { return t.Name == topic })
+	if i < 0 || state == nil || state.round != p.round || slices.Contains(g.Popped, topic) {
+		return false
+	}
+	var stalled, all int64
+	for id, q := range g.Topics[i].Queues {
+		all += q.waiting()
+		if p.now.Sub(time.Unix(0, state.queues[id].since)) >= p.limits.Behind {
+			stalled += q.waiting()
+		}
+	}
+	return 2*stalled >= all
 }
 
 func (s *groupState) trendOf(topic string) *lagtrend.Trend {

@@ -254,7 +254,7 @@ func (p *pass) checkQueue(g *Group, t *Topic, id int32, since time.Time, faults 
 	case consumer == "" && noProgress >= p.limits.Unconsumed && noPull >= p.limits.Unconsumed:
 		faults.add(protocol.FaultUnconsumedQueue, "", lockOwner, id, q, waiting, since)
 	case consumer != "" && noProgress >= p.limits.Stuck:
-		faults.add(protocol.FaultStuckMember, consumer, "", id, q, waiting, since)
+		faults.add(protocol.FaultStuckMember, consumer, "", id, q, waiting, since).addBlocking(g, t, id, waiting)
 	}
 }
 
@@ -279,9 +279,10 @@ type queueFault struct {
 	waiting      int64     // messages
 	since        time.Time // the earliest
 	pulled       int64     // time of the latest pull, ns; 0: none
+	blocking     []protocol.BlockingMessage
 }
 
-func (all *queueFaults) add(kind, client, lockOwner string, id int32, q *Queue, waiting int64, since time.Time) {
+func (all *queueFaults) add(kind, client, lockOwner string, id int32, q *Queue, waiting int64, since time.Time) *queueFault {
 	i := slices.IndexFunc(*all, func(f *queueFault) bool { return f.kind == kind && f.client == client })
 	if i < 0 {
 		i = len(*all)
@@ -297,11 +298,22 @@ func (all *queueFaults) add(kind, client, lockOwner string, id int32, q *Queue, 
 	if lockOwner != "" {
 		f.lockOwner = lockOwner
 	}
+	return f
+}
+
+// addBlocking names the first message that the group has not finished in a queue, unless it belongs to another lane or to the base.
+func (f *queueFault) addBlocking(g *Group, t *Topic, id int32, waiting int64) {
+	q := &t.Queues[id]
+	offset := q.End - q.waiting()
+	if len(f.blocking) == maxBlocking || (g.OtherGroups != nil && g.OtherGroups(g.Name, t.Name, id, offset, offset+1) > 0) {
+		return
+	}
+	f.blocking = append(f.blocking, protocol.BlockingMessage{QueueID: id, Offset: offset, Client: f.client, Waiting: waiting - 1})
 }
 
 func (f *queueFault) report(group, topic string, now time.Time) protocol.GroupFault {
 	r := protocol.GroupFault{
-		Kind: f.kind, Group: group, Topic: topic, Queues: f.queues, Waiting: f.waiting, Since: f.since.UnixMilli(),
+		Kind: f.kind, Group: group, Topic: topic, Queues: f.queues, Waiting: f.waiting, Since: f.since.UnixMilli(), Blocking: f.blocking,
 	}
 	pull := "no pull since the broker started"
 	if f.pulled != 0 {

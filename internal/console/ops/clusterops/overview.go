@@ -248,7 +248,7 @@ func consumerProblems(c *api.Call) (warnings []api.Problem) {
 			warnings = append(warnings, api.Problem{Level: api.LevelWarning, Text: c.Say("%d more faults of consumer groups.", len(s.Faults)-i), Path: "/groups?state=faulty"})
 			break
 		}
-		warnings = append(warnings, api.Problem{Level: api.LevelWarning, Text: c.Say("Group %s: %s", f.Group, groupops.FaultText(c, f)), Path: "/groups/" + url.PathEscape(f.Group)})
+		warnings = append(warnings, api.Problem{Level: api.LevelWarning, Text: c.Say("Group %s: %s", f.Group, groupops.FaultText(c, &f)), Path: "/groups/" + url.PathEscape(f.Group)})
 	}
 	if idle := s.GroupsThat(s.Idle); len(idle) > 0 {
 		warnings = append(warnings, api.Problem{Level: api.LevelWarning, Text: c.Say("Groups with unread messages that consume nothing: %d (%s).", len(idle), someOf(idle)), Path: pathOfGroups(idle)})

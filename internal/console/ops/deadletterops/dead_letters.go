@@ -39,9 +39,10 @@ type DeadLetterList struct {
 }
 
 type deadLetterGroup struct {
-	Group string `json:"group" doc:"name of the consumer group"`
-	Count int64  `json:"count" doc:"number of dead letters of the group, including those that were resent"`
-	Open  int64  `json:"notResent" doc:"number of dead letters that have not been resent"`
+	Group  string `json:"group" doc:"name of the consumer group"`
+	Count  int64  `json:"count" doc:"number of dead letters of the group, including those that were resent"`
+	Open   int64  `json:"notResent" doc:"number of dead letters that have not been resent"`
+	Resent int64  `json:"resent" doc:"number of dead letters that have been resent"`
 }
 
 func ListDeadLetters(ctx context.Context, c *api.Call, in *deadLetterQuery) (*DeadLetterList, error) {
@@ -50,7 +51,8 @@ func ListDeadLetters(ctx context.Context, c *api.Call, in *deadLetterQuery) (*De
 	list.Jobs = slices.DeleteFunc(list.Jobs, func(s resend.JobState) bool { return !namespace.Contains(c.Namespace, s.Group) })
 	for group, n := range c.Snap.DeadLetters {
 		if naming.Contains(group, in.Text) {
-			list.Groups = append(list.Groups, deadLetterGroup{group, n, c.OpenLetters(group)})
+			open := c.OpenLetters(group)
+			list.Groups = append(list.Groups, deadLetterGroup{Group: group, Count: n, Open: open, Resent: n - open})
 		}
 	}
 	slices.SortFunc(list.Groups, func(a, b deadLetterGroup) int {

@@ -4,20 +4,44 @@
 package groupops
 
 import (
+	"cmp"
+
+	"github.com/goddard-mq/goddard/internal/admin/groupcause"
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/display"
-	"github.com/goddard-mq/goddard/internal/console/watch"
 )
 
 // FaultText returns the description of a fault.
-func FaultText(c *api.Call, f watch.GroupFault) string {
-	if f.Rates == nil {
+func FaultText(c *api.Call, f *groupcause.Cause) string {
+	switch {
+	case f.Hangs:
+		return c.Say("The handler of member %s has not returned from an earlier message. Skipping does not help: the member needs a restart.",
+			f.StuckMember())
+	case len(f.Blockers) > 0:
+		return blockersText(c, f.Blockers)
+	case f.Rates == nil:
 		return f.Text
 	}
 	text := c.Say("The group falls behind in topic %s at %s.", f.Topic, f.Broker) + " " +
 		c.Say("Messages arrive faster than they are consumed: %s per second in, %s out.", display.Rate(f.Rates.In), display.Rate(f.Rates.Out))
 	if !f.Rates.Hindered {
 		text += " " + c.Say("More members or faster handlers help.")
+	}
+	return text
+}
+
+// blockersText names the first of the messages that block a group. Only a user who may read its topic gets its key, id and age.
+func blockersText(c *api.Call, blockers []groupcause.Blocker) string {
+	b := &blockers[0]
+	text := c.Say("The group does not get past the message at %s of topic %s.", b.Place().String(), b.Topic)
+	if b.Client != "" {
+		text = c.Say("Member %s does not get past the message at %s of topic %s.", b.Client, b.Place().String(), b.Topic)
+	}
+	if !b.Stored.IsZero() && c.MayRead(b.Topic) {
+		text += " " + c.Say("Key: %s, id: %s, age: %s.", cmp.Or(b.ShortKey(), "–"), b.ShortID(), c.Since(b.Stored))
+	}
+	if len(blockers) > 1 {
+		text += " " + c.Say("Further blocking messages: %d.", len(blockers)-1)
 	}
 	return text
 }
@@ -29,7 +53,7 @@ func faultOf(c *api.Call, name string) string {
 	case s.Stopped(name):
 		return c.Say("Consumption is disabled in the settings of the group.")
 	case s.FoundFault(name) != nil:
-		return FaultText(c, *s.FoundFault(name))
+		return FaultText(c, s.FoundFault(name))
 	case s.Idle(name):
 		return c.Say("The group has unread messages, but consumes nothing.")
 	}

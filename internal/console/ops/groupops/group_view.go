@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/groupcause"
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/apierror"
 	"github.com/goddard-mq/goddard/internal/console/display"
@@ -33,7 +34,8 @@ type GroupPage struct {
 	Charts    []display.Chart `json:"charts" doc:"charts of the group's lag, its consumption rate, and the age of its oldest unread message"`
 	Model     string          `json:"messageModel,omitempty" enum:"CLUSTERING|BROADCASTING" doc:"whether the members share the messages (CLUSTERING) or each member gets all messages (BROADCASTING); absent if no member is connected"`
 	Reasons   []api.Problem   `json:"reasons" doc:"possible reasons why the group is behind, the most likely first"`
-	Blocked   []blockedQueue  `json:"blockedQueues" doc:"queues in which one message blocks an ordered consumer; at most 20"`
+	Blocked   []blockedQueue  `json:"blockedQueues" doc:"queues in which the group does not get past a message; at most 20"`
+	Stacks    []handlerStacks `json:"handlerStacks,omitempty" doc:"where the handlers of stuck members are; absent if no such member reports its threads"`
 	Matching  *int64          `json:"matchingMessages,omitempty" doc:"estimated number of unread messages that match the group's filters; absent if the brokers know of no filter"`
 	Queues    []groupQueue    `json:"queues" doc:"progress of the group in each queue, the largest lag first"`
 	Consumers []memberRow     `json:"consumers" doc:"connected members of the group"`
@@ -146,14 +148,14 @@ func ShowGroup(ctx context.Context, c *api.Call, in *groupQuery) (*GroupPage, er
 	for _, check := range checks {
 		p.Throttled = max(p.Throttled, check.Throttled[p.Name])
 	}
-	p.setBlocked(ctx, c, consumers, checks)
+	causes := p.findCauses(ctx, c, consumers, checks)
 	if p.olderThanReset() {
 		p.Rate = 0 // it is calculated from the offsets, which do not change yet
 		for i := range p.Consumers {
 			p.Rate += p.Consumers[i].OK
 		}
 	}
-	p.explain(c, p.currentFaults(c.Snap, checks), p.InFlight != nil || members.Type == protocol.ConsumePop)
+	p.explain(c, causes, p.InFlight != nil || members.Type == protocol.ConsumePop)
 	p.setSides(ctx, c)
 	p.Charts = []display.Chart{
 		c.NewChart("Lag", display.Messages, part, "", watch.SeriesUnread+in.Group),
@@ -292,7 +294,7 @@ func (p *GroupPage) olderThanReset() bool {
 }
 
 // explain sets the reasons why the group may be behind, the most likely first. Members of a group that pops own no queues.
-func (p *GroupPage) explain(c *api.Call, faults []watch.GroupFault, pops bool) {
+func (p *GroupPage) explain(c *api.Call, causes []groupcause.Cause, pops bool) {
 	add := func(level, format string, args ...any) {
 		p.Reasons = append(p.Reasons, api.Problem{Level: level, Text: c.Say(format, args...)})
 	}
@@ -305,19 +307,12 @@ func (p *GroupPage) explain(c *api.Call, faults []watch.GroupFault, pops bool) {
 	if p.Throttled > 0 {
 		p.Reasons = append(p.Reasons, api.Problem{Level: api.LevelWarning, Text: c.Say("The group is held back by its quota of %d messages per second. More members do not help.", p.Throttled), Path: "/quotas"})
 	}
-	for _, b := range p.Blocked {
-		if b.Deliveries > 0 {
-			continue // it is one of the faults below
-		}
-		p.Reasons = append(p.Reasons, api.Problem{Level: api.LevelError, Text: c.Say("Member %s consumes in order and does not get past the message at %s of topic %s.",
-			b.Member, b.Message.Place, b.Message.Topic), Path: b.Message.Path()})
-	}
 	older := p.olderThanReset()
 	if older {
 		add(api.LevelWarning, "Members still work on messages that they received before the offsets were reset. After these, they continue at the new offsets.")
 	}
-	for _, f := range faults {
-		if !older || f.Kind != protocol.FaultStuckMember {
+	for i := range causes {
+		if f := &causes[i]; !older || f.Kind != protocol.FaultStuckMember || f.Hangs || len(f.Blockers) > 0 {
 			add(api.LevelError, "%s", FaultText(c, f))
 		}
 	}
@@ -330,6 +325,7 @@ func (p *GroupPage) explain(c *api.Call, faults []watch.GroupFault, pops bool) {
 		case m.Error != "":
 			add(api.LevelWarning, "Member %s does not report its state: %s.", m.Client, m.Error)
 		case slices.ContainsFunc(p.Blocked, func(b blockedQueue) bool { return b.Member == m.Client }):
+		case p.waitsAfterSkip(m.Client), slices.ContainsFunc(causes, func(f groupcause.Cause) bool { return f.Hangs && f.StuckMember() == m.Client }):
 		case m.Failed > m.OK:
 			add(api.LevelError, "Member %s fails on most messages. The dead letters and the retry topic show the reasons.", m.Client)
 		case m.Queues == 0 && !pops && p.Model != string(protocol.Broadcasting):
@@ -369,14 +365,11 @@ type heldQueue struct {
 	Consumed time.Time `json:"lastConsumed,omitzero" doc:"time at which the member last consumed a message of the queue; absent if the member reports no time"`
 }
 
-// handlerFrames are the functions from which the Go client and the Java client call the code that consumes messages.
-var handlerFrames = []string{"client.(*Consumer).call(", "ConsumeRequest.run("}
-
 // HandlersFirst moves the stack traces of threads that consume messages to the beginning. There may be hundreds of others.
 func HandlersFirst(text string) string {
 	stacks := strings.Split(strings.TrimSpace(text), "\n\n")
 	other := func(stack string) int {
-		if slices.ContainsFunc(handlerFrames, func(frame string) bool { return strings.Contains(stack, frame) }) {
+		if groupadmin.IsHandlerStack(stack) {
 			return 0
 		}
 		return 1

@@ -1,0 +1,216 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package groupcause
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/parallel"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+const (
+	maxGroups   = 20              // whose members one call asks
+	maxRead     = 200             // messages that one call reads
+	maxParallel = 8               // requests at the same time
+	memberWait  = 2 * time.Second // for the reports of a group's members, which may hang
+)
+
+// Finder finds the causes of faults.
+type Finder struct {
+	Admin  *admin.Conn
+	Target admin.Target
+	Silent []string // ids of members that are not asked, because they have just failed to respond
+}
+
+// Reports holds what members have reported, by client id.
+type Reports map[string]*groupadmin.Consumer
+
+// groupState is what is known about a group with a fault that stalls it.
+type groupState struct {
+	members Reports
+	toAll   bool // it has deliver.to=all
+}
+
+// Causes returns the causes of faults, sorted by their rank, and the reports of the members involved, by group. The
+// blockers of a pull consumer are sorted by age, the oldest first.
+//
+// It cannot fail: if a member does not respond or a message cannot be read, the causes have fewer details.
+func (f *Finder) Causes(ctx context.Context, faults []Fault) ([]Cause, map[string]Reports) {
+	causes := merge(faults)
+	slices.SortStableFunc(causes, func(a, b Cause) int { return cmp.Compare(a.Rank(), b.Rank()) })
+	groups := f.askGroups(ctx, causes)
+	for i := range causes {
+		if c := &causes[i]; c.stalls() {
+			c.setBlockers(groups[c.Group])
+		}
+	}
+	f.readMessages(ctx, causes)
+	for i := range causes {
+		causes[i].sortBlockers()
+	}
+	reports := map[string]Reports{}
+	for name, g := range groups {
+		reports[name] = g.members
+	}
+	return withoutSymptoms(causes), reports
+}
+
+// askGroups returns the state of the first groups that are stalled.
+func (f *Finder) askGroups(ctx context.Context, causes []Cause) map[string]groupState {
+	involved := map[string][]string{} // client ids, by group
+	for i := range causes {
+		c := &causes[i]
+		if _, known := involved[c.Group]; !c.stalls() || (!known && len(involved) == maxGroups) {
+			continue
+		}
+		for _, part := range c.Parts {
+			involved[c.Group] = append(involved[c.Group], part.Clients...)
+			for _, b := range part.Blocking {
+				involved[c.Group] = append(involved[c.Group], b.Client)
+			}
+		}
+	}
+	names := admin.SortedKeys(involved)
+	states := make([]groupState, len(names))
+	parallel.For(maxGroups, len(names), func(i int) { states[i] = f.askGroup(ctx, names[i], involved[names[i]]) })
+	groups := map[string]groupState{}
+	for i, name := range names {
+		groups[name] = states[i]
+	}
+	return groups
+}
+
+func (f *Finder) askGroup(ctx context.Context, group string, clients []string) groupState {
+	g := groupState{members: Reports{}}
+	configs, _ := groupadmin.Group(ctx, f.Admin, f.Target, group)
+	for _, c := range configs {
+		g.toAll = g.toAll || c.DeliversToAll()
+	}
+	members, _ := groupadmin.ReadMembers(ctx, f.Admin, f.Target, group)
+	if members == nil {
+		return g
+	}
+	maps.DeleteFunc(members.Clients, func(id string, _ protocol.Connection) bool {
+		return !slices.Contains(clients, id) || slices.Contains(f.Silent, id)
+	})
+	ctx, cancel := context.WithTimeout(ctx, memberWait)
+	defer cancel()
+	for _, m := range groupadmin.Consumers(ctx, f.Admin, members, group, true) {
+		g.members[m.ClientID] = &m
+	}
+	return g
+}
+
+func (c *Cause) setBlockers(g groupState) {
+	for i := range c.Parts {
+		part := &c.Parts[i]
+		if member := part.StuckMember(); member != "" {
+			c.addPulled(part, cmp.Or(g.members[member], &groupadmin.Consumer{}))
+			continue
+		}
+		for _, b := range part.Blocking {
+			remedy := RemedySkip
+			switch {
+			case g.toAll:
+				remedy = RemedyNoSkip
+			case b.Client != "": // A push consumer keeps the message in its memory.
+				remedy = RemedyRestart
+			}
+			c.Blockers = append(c.Blockers, Blocker{BlockingMessage: b, Topic: part.Topic, Broker: part.Broker, Remedy: remedy})
+		}
+	}
+}
+
+// addPulled adds the blockers in the queues of a stuck member. The broker names the message at the committed offset,
+// but release 1.2.0 does not. The member knows better, because its filter may have rejected that message.
+func (c *Cause) addPulled(f *Fault, member *groupadmin.Consumer) {
+	for _, id := range f.Queues {
+		b := Blocker{Topic: f.Topic, Broker: f.Broker, Remedy: RemedyUnknown}
+		i := slices.IndexFunc(f.Blocking, func(b protocol.BlockingMessage) bool { return b.QueueID == id })
+		named := i >= 0
+		if named {
+			b.BlockingMessage = f.Blocking[i]
+		}
+		queue := protocol.MessageQueue{Topic: f.Topic, BrokerName: f.Broker, QueueID: id}
+		work := member.WorkIn(queue)
+		switch {
+		case work.State == groupadmin.WorkEarlier:
+			c.Hangs = true
+			continue
+		case work.State == groupadmin.WorkUnknown && named:
+		case !work.HasMessage():
+			continue
+		case !named && len(f.Queues) == 1:
+			b.Waiting = f.Waiting - 1
+		case !named:
+			b.Waiting = int64(member.Info.MQTable[queue].CachedMsgCount) - 1
+		case work.Committed > b.Offset, work.Offset < b.Offset: // The member has moved on, or has not learned of a skip.
+			continue
+		default:
+			b.Waiting -= work.Offset - b.Offset
+		}
+		if work.HasMessage() {
+			b.Offset = work.Offset
+			b.Remedy = remedyOf(work.State)
+		}
+		b.QueueID = id
+		b.Client = f.StuckMember()
+		b.Waiting = max(b.Waiting, 0)
+		c.Blockers = append(c.Blockers, b)
+	}
+}
+
+func remedyOf(state groupadmin.WorkState) Remedy {
+	switch state {
+	case groupadmin.WorkRetries:
+		return RemedySkip
+	case groupadmin.WorkConcurrent:
+		return RemedyRepeats
+	}
+	return RemedyRestart
+}
+
+// readMessages sets the identities of up to maxRead blockers. It begins with the first blocker of each cause.
+func (f *Finder) readMessages(ctx context.Context, causes []Cause) {
+	var firsts, others []*Blocker
+	for i := range causes {
+		for j := range causes[i].Blockers {
+			if b := &causes[i].Blockers[j]; j == 0 {
+				firsts = append(firsts, b)
+			} else {
+				others = append(others, b)
+			}
+		}
+	}
+	all := slices.Concat(firsts, others)
+	parallel.For(maxParallel, min(len(all), maxRead), func(i int) {
+		b := all[i]
+		masters, _ := f.Admin.MastersOfTopic(ctx, admin.Target{Broker: b.Broker}, b.Topic)
+		if len(masters) == 0 {
+			return
+		}
+		if m, err := messageadmin.InQueue(ctx, f.Admin, masters[0], b.Topic, b.QueueID, b.Offset); err == nil {
+			b.Identity = Identity{ID: m.ID(), Keys: m.Keys(), OrderKey: m.OrderKey(), Stored: m.StoredAt()}
+		}
+	})
+}
+
+// sortBlockers moves the blocker that matters most to the front. If a member's handlers are used up, all its queues
+// stop, and the oldest message is the likeliest to have stopped them.
+func (c *Cause) sortBlockers() {
+	if c.Kind == protocol.FaultBlockingMessage {
+		slices.SortStableFunc(c.Blockers, func(a, b Blocker) int { return cmp.Compare(b.Waiting, a.Waiting) })
+		return
+	}
+	now := time.Now() // A message that could not be read comes last.
+	slices.SortStableFunc(c.Blockers, func(a, b Blocker) int { return cmp.Or(a.Stored, now).Compare(cmp.Or(b.Stored, now)) })
+}
