@@ -10,6 +10,8 @@
 //
 //	topicadmin, groupadmin, messageadmin, groupcause, userrequest, safety, clusteradmin, accessadmin
 //
+// Package messagestory builds on messageadmin, and tells what has happened to a message.
+//
 // The Go SDK imports topicadmin, groupadmin, messageadmin and userrequest. These four must not import server code,
 // because it would become part of every application that uses the SDK.
 //

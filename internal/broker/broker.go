@@ -297,6 +297,7 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 		Divider:     b.canary.Divider(),
 		SkipRemoved: b.tier.Compactor.SkipRemoved,
 		Readers:     b.readers,
+		MemberLabel: b.broadcasts.Label,
 	}
 	b.view.Light = newLightLag(b.view, b.state, b.role.Leads)
 	tables := &groupcheck.Tables{

@@ -67,6 +67,8 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 		rates: b.rates,
 		query: &clients.QueryHandler{
 			Locate: b.transactions.Locate,
+			Levels: b.levels.Current,
+			Groups: b.view,
 			Config: b.cfg,
 			Gate:   b.gate,
 			Topics: b.topics,

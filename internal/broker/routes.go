@@ -104,6 +104,13 @@ func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 			Pool:   b.pools.Query,
 		},
 		{
+			Code:   protocol.FindCopies,
+			Name:   "find copies of messages",
+			Access: router.Sub.On(router.Message),
+			Handle: h.query.Copies,
+			Pool:   b.pools.Query,
+		},
+		{
 			Code:   protocol.QueryAllTopics,
 			Name:   "query all topics",
 			Access: router.Sub.On(router.Message),

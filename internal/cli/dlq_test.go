@@ -242,8 +242,11 @@ func TestMessageGetAndBrowse(t *testing.T) {
 func TestMessageTrace(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
-	if got := run(t, c, "", "message", "trace", "ID"); got.code != exitFailed || !strings.Contains(got.err, "trace topic RMQ_SYS_TRACE_TOPIC does not exist: set traceTopicEnable=true") {
-		t.Errorf("exit %d, stderr %q", got.code, got.err)
+	must(t, c, "", "topic", "create", "refunds")
+	awaitTopic(t, c, "refunds")
+	must(t, c, "", "produce", "refunds", "--keys", "r1", "refund")
+	if out := must(t, c, "", "message", "trace", "--key", "r1"); !strings.Contains(out, "stored   Stored by broker broker-a in queue") {
+		t.Errorf("without tracing, it printed %q", out)
 	}
 	traced := func(keys string, records ...string) {
 		body := strings.NewReplacer("|", "\x01", ";", "\x02").Replace(strings.Join(records, ";") + ";")
@@ -257,11 +260,11 @@ func TestMessageTrace(t *testing.T) {
 	got := run(t, c, "", "message", "trace", "ID")
 	for _, part := range []string{
 		"ID  topic=orders  tag=A  keys=k\n",
-		"EVENT     AT                       GROUP  CLIENT     TOOK  ATTEMPT  STATUS           BROKER\n",
-		"PG     127.0.0.1  3 ms  -        success          h:10911\n",
-		"CG     127.0.0.1  4 ms  1        exception        -\n",
-		"CG     127.0.0.1  5 ms  2        success          -\n",
-		"DG     127.0.0.1  -     1        no end reported  -\n",
+		"AT                       STEP       WHAT HAPPENED\n",
+		"sent       Sent by producer group PG (client 127.0.0.1, broker h:10911, 3 ms)\n",
+		"failed     Group CG failed to consume it (attempt 1) (client 127.0.0.1, 4 ms, exception)\n",
+		"consumed   Consumed by group CG (attempt 2) (client 127.0.0.1, 5 ms)\n",
+		"consuming  Group DG started to consume it (attempt 1), and has not finished (client 127.0.0.1)\n",
 	} {
 		if !strings.Contains(got.out, part) {
 			t.Errorf("printed %q, want %q in it", got.out, part)
@@ -273,13 +276,13 @@ func TestMessageTrace(t *testing.T) {
 	got = run(t, c, "", "message", "trace", "--key", "k", "-o", "json")
 	for _, part := range []string{
 		`{"id":"OTHER","event":"sent","at":"2023-11-14T22:13:20.000Z","topic":"orders","group":"PG","client":"127.0.0.1","broker":"h:10911","costMs":3,"status":"failed"`,
-		`{"id":"ID","event":"consumed","at":"2023-11-14T22:13:21.000Z","topic":"orders","group":"CG","client":"127.0.0.1","costMs":4,"retries":0,"status":"exception"}`,
+		`{"id":"ID","event":"consumed","at":"2023-11-14T22:13:21.000Z","topic":"orders","group":"CG","client":"127.0.0.1","costMs":4,"retries":0,"status":"exception",`,
 	} {
 		if !strings.Contains(got.out, part) {
 			t.Errorf("printed %q, want %q in it", got.out, part)
 		}
 	}
-	if got := run(t, c, "", "message", "trace", "nope"); got.code != exitFailed || !strings.Contains(got.err, "no trace events of nope: check that tracing is enabled") {
+	if got := run(t, c, "", "message", "trace", "nope"); got.code != exitFailed || !strings.Contains(got.err, "No message there has expired yet.") {
 		t.Errorf("exit %d, stderr %q", got.code, got.err)
 	}
 	if got := run(t, c, "", "message", "trace"); got.code != exitUsage || !strings.Contains(got.err, "no message specified") {

@@ -34,7 +34,7 @@ func TestTrace(t *testing.T) {
 				t.Errorf("goddard prints %q, mqadmin %q", got, want)
 			}
 			byKey := rig.Goddard(t, "message", "trace", "--key", "key2", "-n", s.NameServer(), "-o", "json")
-			if byKey != out {
+			if !slices.Equal(traceOfGoddard(t, byKey), want) {
 				t.Errorf("by key %s\nby id %s", byKey, out)
 			}
 			for _, part := range []string{
@@ -68,9 +68,13 @@ func traceOfGoddard(t *testing.T, out string) []string {
 		var e struct {
 			Event, Group, Client, Status string
 			CostMS                       int64
+			Traced                       bool
 		}
 		if err := json.Unmarshal([]byte(line), &e); err != nil {
 			t.Fatalf("%s: %v", line, err)
+		}
+		if !e.Traced {
+			continue
 		}
 		kind := map[string]string{"sent": "Pub", "consumed": "Sub"}[e.Event]
 		rows = append(rows, fmt.Sprintf("%s %s %s %d %s", kind, e.Group, e.Client, e.CostMS, e.Status))

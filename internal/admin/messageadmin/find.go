@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -238,4 +240,28 @@ func SearchKey(ctx context.Context, a *admin.Conn, t admin.Target, q KeyQuery) (
 		}
 	}
 	return all, err
+}
+
+// parallelTopics is the number of topics that InEachTopic searches at the same time.
+const parallelTopics = 8
+
+// InEachTopic is like SearchKey, but sends one query for each topic that is selected, so it works with all brokers. It
+// leaves out system topics, and the topics that the user may not read.
+func InEachTopic(ctx context.Context, a *admin.Conn, t admin.Target, q KeyQuery, selected func(topic string) bool) ([]*Stored, error) {
+	topics, err := topicadmin.Topics(ctx, a)
+	if err != nil {
+		return nil, fmt.Errorf("%w; name the topic with --topic", err)
+	}
+	topics = slices.DeleteFunc(topics, func(topic string) bool { return protocol.IsSystemTopic(topic) || !selected(topic) })
+	found := make([][]*Stored, len(topics))
+	errs := make([]error, len(topics))
+	parallel.Each(parallelTopics, topics, func(i int, topic string) {
+		inTopic := q
+		inTopic.Topic = topic
+		found[i], errs[i] = ByKey(ctx, a, t, inTopic)
+		if errors.Is(errs[i], admin.ErrNoTopic) || admin.IsCode(errs[i], protocol.NoPermission) {
+			errs[i] = nil
+		}
+	})
+	return slices.Concat(found...), cmp.Or(errs...)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/messagestory"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
@@ -39,7 +40,8 @@ func newMessageGet() *cobra.Command {
 			"There are two kinds of ids. The unique id is created by the client of the sender, and printed by\n" +
 			"'goddard produce'. The offset id contains the address of the\n" +
 			"broker and the position in its log. Retried messages and dead letters have the unique id of the\n" +
-			"original, and are in the topics %RETRY%GROUP and %DLQ%GROUP.",
+			"original, and are in the topics %RETRY%GROUP and %DLQ%GROUP. 'goddard message trace' shows them all\n" +
+			"as one story.",
 		Example: "  goddard message get 7F0000010EBB18B4AAC216E8B7B10000 --topic orders\n" +
 			"  goddard message get --key 4711 --groups",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -111,16 +113,18 @@ var (
 
 // printTracks prints what each consumer group has done with a message.
 func printTracks(cmd *cobra.Command, a *admin.Conn, format string, m *messageadmin.Stored) error {
-	tracks, err := messageadmin.Tracks(cmd.Context(), a, m)
+	teller := &messagestory.Teller{Conn: a, Namespace: command.NamespaceOf(cmd)}
+	result, err := teller.Of(cmd.Context(), m)
 	if err != nil {
 		return err
 	}
+	tracks := result.Stories[0].Groups(m)
 	rows := render.Table{Head: []string{"GROUP", "MESSAGE"}}
 	for _, t := range tracks {
 		state := trackTexts[t.Status]
 		if t.Pops {
 			state = cmp.Or(popTexts[t.Status], state)
-		} else if t.Status == protocol.StatusPassed && t.State == messageadmin.TrackOffline { // its filter is not known
+		} else if t.Status == protocol.StatusPassed && t.Offline { // its filter is not known
 			state = "consumed or skipped"
 		}
 		if t.Status == protocol.StatusOtherSide {
@@ -130,12 +134,12 @@ func printTracks(cmd *cobra.Command, a *admin.Conn, format string, m *messageadm
 			state = "unknown: " + t.Err.Error()
 		}
 		if format == "json" {
-			if err := render.PrintJSON(cmd.OutOrStdout(), map[string]string{"id": m.ID(), "group": t.Group, "state": state, "status": t.Status}); err != nil {
+			if err := render.PrintJSON(cmd.OutOrStdout(), map[string]string{"id": m.ID(), "group": t.Name, "state": state, "status": t.Status}); err != nil {
 				return err
 			}
 			continue
 		}
-		rows.Add(t.Group, state)
+		rows.Add(t.Name, state)
 	}
 	if len(tracks) == 0 {
 		render.ReportNone(cmd, format, "consumer groups of the topic")

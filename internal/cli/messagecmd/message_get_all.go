@@ -13,10 +13,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
-	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
-	"github.com/goddard-mq/goddard/internal/parallel"
-	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // findAnywhere is like find, but looks for a key or unique id in all topics if the query has no topic. If that search
@@ -58,29 +55,9 @@ func (f *getFlags) inAllTopics(
 	return all.Messages, err
 }
 
-// parallelTopics is the number of topics that inEachTopic searches at the same time.
-const parallelTopics = 8
-
-// inEachTopic sends one query for each topic of the command's namespace, except for system topics.
+// inEachTopic sends one query for each topic of the command's namespace.
 func (f *getFlags) inEachTopic(
 	cmd *cobra.Command, a *admin.Conn, q messageadmin.KeyQuery,
 ) ([]*messageadmin.Stored, error) {
-	topics, err := topicadmin.Topics(cmd.Context(), a)
-	if err != nil {
-		return nil, fmt.Errorf("%w; name the topic with --topic", err)
-	}
-	topics = slices.DeleteFunc(topics, func(topic string) bool {
-		return protocol.IsSystemTopic(topic) || !command.InNamespace(cmd, topic)
-	})
-	found := make([][]*messageadmin.Stored, len(topics))
-	errs := make([]error, len(topics))
-	parallel.Each(parallelTopics, topics, func(i int, topic string) {
-		inTopic := q
-		inTopic.Topic = topic
-		found[i], errs[i] = messageadmin.ByKey(cmd.Context(), a, f.Target, inTopic)
-		if errors.Is(errs[i], admin.ErrNoTopic) || admin.IsCode(errs[i], protocol.NoPermission) {
-			errs[i] = nil
-		}
-	})
-	return slices.Concat(found...), cmp.Or(errs...)
+	return messageadmin.InEachTopic(cmd.Context(), a, f.Target, q, func(topic string) bool { return command.InNamespace(cmd, topic) })
 }

@@ -8,13 +8,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/access/namespace"
-	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/messagestory"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
@@ -24,27 +25,24 @@ import (
 // traceFlags holds the flags of the command message trace.
 type traceFlags struct {
 	command.ClusterFlags
-	key, topic   string
-	since, until string
-	limit        int
+	key, topic, traceTopic string
+	since, until           string
+	limit                  int
 }
 
 func newMessageTrace() *cobra.Command {
 	var f traceFlags
 	cmd := &cobra.Command{
 		Use:   "trace (ID | --key KEY)",
-		Short: "Show who sent a message and who consumed it",
-		Long: "Show the trace events of a message: who sent it and when, who consumed it, how long that took, and\n" +
-			"the result.\n\n" +
-			"Clients send trace events only if tracing is enabled (Java: enableMsgTrace, enableTrace; Goddard's\n" +
-			"Go client: Trace). For POP and gRPC consumers, brokers record the events if the topic has the\n" +
-			"attribute trace=true. The events go to a trace topic, which brokers create at start with\n" +
-			"traceTopicEnable=true, and arrive after some seconds. ID is the unique id, as printed by\n" +
-			"'goddard produce'.",
-		Example: "  goddard message trace 7F0000010EBB18B4AAC216E8B7B10000\n" +
-			"  goddard message trace --key 4711 --output json",
+		Short: "Show what happened to a message",
+		Long: "Show what happened to a message: where it was stored, what it waits for, and what each consumer group\n" +
+			"has done with it, including retries and dead letters. This needs no set-up. ID is the unique id, as\n" +
+			"printed by 'goddard produce', or an offset id.\n\n" +
+			"If clients have tracing enabled (Java: enableMsgTrace, enableTrace; Goddard's Go client: Trace), their\n" +
+			"events join the list after some seconds. They add which client handled the message, and how long it took.",
+		Example: "  goddard message trace --key 4711\n" +
+			"  goddard message trace 7F0000010EBB18B4AAC216E8B7B10000 --output json",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			f.topic = cmp.Or(f.topic, namespace.Full(command.NamespaceOf(cmd), protocol.TopicTrace))
 			q, err := f.query(args, time.Now())
 			if err != nil {
 				return err
@@ -54,27 +52,19 @@ func newMessageTrace() *cobra.Command {
 				return err
 			}
 			defer done()
-			traces, err := messageadmin.Trace(cmd.Context(), a, f.Target, q)
-			if errors.Is(err, admin.ErrNoTopic) {
-				return fmt.Errorf("trace topic %s does not exist: set traceTopicEnable=true on the brokers, or specify the topic of your clients with --trace-topic",
-					f.topic)
+			teller := &messagestory.Teller{
+				Conn:       a,
+				Target:     f.Target,
+				Namespace:  command.NamespaceOf(cmd),
+				TraceTopic: cmp.Or(f.traceTopic, namespace.Full(command.NamespaceOf(cmd), protocol.TopicTrace)),
+				Max:        f.limit,
 			}
-			if traces == nil {
-				return f.Explain(err)
+			result, err := teller.Find(cmd.Context(), q)
+			if err := f.print(cmd, result); err != nil {
+				return err
 			}
-			for _, fault := range traces.Faults {
-				cmd.PrintErrf("goddard: skipped: %v\n", fault)
-			}
-			for _, l := range traces.Messages {
-				if err := f.print(cmd.OutOrStdout(), l); err != nil {
-					return err
-				}
-			}
-			if traces.Cut {
-				cmd.PrintErrf("goddard: older events are missing: a broker has more than %d trace messages; raise --limit\n", cmp.Or(f.limit, messageadmin.DefaultKeyMax))
-			}
-			if err == nil && len(traces.Messages) == 0 {
-				err = fmt.Errorf("no trace events of %s: check that tracing is enabled in the clients; events arrive after some seconds", cmp.Or(q.ID, q.Key))
+			if err == nil && len(result.Stories) == 0 {
+				err = fmt.Errorf("%w: no message has the key or id %q", messageadmin.ErrNoMessage, cmp.Or(q.ID, q.Key))
 			}
 			return f.Explain(err)
 		},
@@ -82,16 +72,18 @@ func newMessageTrace() *cobra.Command {
 	f.AddTo(cmd)
 	flags := cmd.Flags()
 	flags.StringVarP(&f.key, "key", "k", "", "messages with this key")
-	flags.StringVar(&f.topic, "trace-topic", "",
+	flags.StringVarP(&f.topic, "topic", "t", "", "topic that the message was sent to (default: all topics)")
+	flags.StringVar(&f.traceTopic, "trace-topic", "",
 		"topic that contains the trace events; --namespace applies only to the default (default "+protocol.TopicTrace+")")
-	flags.StringVar(&f.since, "from", "", "only events stored since a time (2026-01-31T08:00:00, @SECONDS, @MILLISECONDS) or duration before now (10m)")
-	flags.StringVar(&f.until, "until", "", "only events stored before this time")
-	flags.IntVarP(&f.limit, "limit", "m", 0, "maximum number of trace messages per broker, the newest ones (default 64)")
+	flags.StringVar(&f.since, "from", "",
+		"only messages and trace events stored since a time (2026-01-31T08:00:00, @SECONDS, @MILLISECONDS) or duration before now (10m)")
+	flags.StringVar(&f.until, "until", "", "only messages and trace events stored before this time")
+	flags.IntVarP(&f.limit, "limit", "m", 0, "maximum number of messages, and of trace messages per broker, the newest ones (default 64)")
 	return cmd
 }
 
-func (f *traceFlags) query(args []string, now time.Time) (messageadmin.TraceQuery, error) {
-	q := messageadmin.TraceQuery{Topic: f.topic, Key: f.key, Max: f.limit}
+func (f *traceFlags) query(args []string, now time.Time) (messagestory.Query, error) {
+	q := messagestory.Query{Topic: f.topic, Key: f.key}
 	if len(args) > 0 {
 		q.ID = args[0]
 	}
@@ -106,18 +98,18 @@ func (f *traceFlags) query(args []string, now time.Time) (messageadmin.TraceQuer
 	return q, err
 }
 
-// traceLine is the JSON form of a trace event.
+// traceLine is the JSON form of a step.
 type traceLine struct {
 	ID      string `json:"id"`
-	Event   string `json:"event"` // sent, consumed, transaction, recalled
-	At      string `json:"at,omitempty"`
+	Event   string `json:"event"`        // is a messagestory.Kind, but all traced attempts are "consumed"
+	At      string `json:"at,omitempty"` // is empty for the present
 	Topic   string `json:"topic,omitempty"`
 	Group   string `json:"group,omitempty"`
 	Client  string `json:"client,omitempty"`
 	Broker  string `json:"broker,omitempty"` // that it was sent to, its address
 	CostMS  *int64 `json:"costMs,omitempty"`
 	Retries *int32 `json:"retries,omitempty"` // before this attempt
-	Status  string `json:"status"`
+	Status  string `json:"status"`            // is "not reported" unless the step is traced
 	Type    string `json:"type,omitempty"`
 	Tags    string `json:"tags,omitempty"`
 	Keys    string `json:"keys,omitempty"`
@@ -127,48 +119,72 @@ type traceLine struct {
 	OffsetID      string `json:"offsetId,omitempty"`
 	TransactionID string `json:"transactionId,omitempty"`
 
-	ms int64
+	Text   string `json:"text"`
+	Traced bool   `json:"traced"`
+	Reason string `json:"reason,omitempty"`
+	// StoredIn and Place locate the copy that was stored in this step.
+	StoredIn string `json:"storedIn,omitempty"`
+	Place    string `json:"place,omitempty"`
 }
 
-// traceLines returns all trace events of a message in order.
-func traceLines(l *messageadmin.MessageTrace) []traceLine {
-	var lines []traceLine
-	add := func(event, status string, e *messageadmin.ClientEvent) *traceLine {
-		lines = append(lines, traceLine{
-			ID: l.ID, Event: event, Status: status, At: render.MillisJSON(e.Time), ms: e.Time, Topic: e.Topic, Group: e.Group, Client: e.Client, Broker: e.StoreHost,
-			Tags: e.Tags, Keys: e.Keys, Region: e.Region,
-		})
-		return &lines[len(lines)-1]
+func traceLineOf(s *messagestory.Story, step *messagestory.Step) *traceLine {
+	line := &traceLine{
+		ID:     s.ID,
+		Event:  string(step.Kind),
+		At:     render.MillisJSON(step.Time.UnixMilli()),
+		Topic:  s.Topic,
+		Group:  step.Group,
+		Client: step.Client,
+		Status: statusText(false, false),
+		Text:   step.Text.String(),
+		Traced: step.Traced(),
+		Reason: step.Reason,
 	}
-	for i := range l.Sent {
-		e := &l.Sent[i]
-		line := add("sent", statusText(e.Success, e.HasSuccess), e)
-		line.CostMS, line.Type, line.Bytes, line.OffsetID = &e.Cost, e.Type.String(), e.Bytes, e.OffsetID
+	if c := step.Copy; c != nil {
+		line.StoredIn, line.Place = c.Topic, c.Place().String()
 	}
-	for i := range l.Ends {
-		e := &l.Ends[i]
-		line := add("transaction", e.State, e)
-		line.Type, line.TransactionID = e.Type.String(), e.TransactionID
+	if step.Event != nil {
+		line.setEvent(step.Kind, step.Event)
+	}
+	if step.Handling != nil {
+		line.setHandling(step.Handling)
+	}
+	return line
+}
+
+func (line *traceLine) setEvent(kind messagestory.Kind, e *messageadmin.ClientEvent) {
+	line.Topic, line.Group = e.Topic, e.Group
+	line.Broker, line.Region = e.StoreHost, e.Region
+	line.Tags, line.Keys = e.Tags, e.Keys
+	line.Status = statusText(e.Success, e.HasSuccess)
+	switch kind {
+	case messagestory.Sent:
+		line.CostMS = &e.Cost
+		line.Type = e.Type.String()
+		line.Bytes = e.Bytes
+		line.OffsetID = e.OffsetID
+	case messagestory.Transaction:
+		line.Type = e.Type.String()
+		line.TransactionID = e.TransactionID
+		line.Status = e.State
 		if e.FromCheck {
 			line.Status += " after a check by the broker"
 		}
 	}
-	for i := range l.Recalls {
-		e := &l.Recalls[i]
-		add("recalled", statusText(e.Success, e.HasSuccess), e)
+}
+
+func (line *traceLine) setHandling(h *messageadmin.Handling) {
+	line.Event = string(messagestory.Consumed)
+	line.Group = h.Group
+	line.Retries = &h.Retries
+	line.Status = "no end reported"
+	if h.Ended {
+		line.CostMS = &h.Cost
+		line.Status = statusText(h.Success, true)
 	}
-	for i := range l.Handled {
-		h := &l.Handled[i]
-		line := traceLine{ID: l.ID, Event: "consumed", Topic: l.Topic, At: render.MillisJSON(h.Began), ms: h.Began, Group: h.Group, Client: h.Client, Retries: &h.Retries, Status: "no end reported"}
-		if h.Ended {
-			line.CostMS, line.Status = &h.Cost, statusText(h.Success, true)
-			if h.HasCode && !h.Success {
-				line.Status = h.ReturnCode.String()
-			}
-		}
-		lines = append(lines, line)
+	if h.Ended && h.HasCode && !h.Success {
+		line.Status = h.ReturnCode.String()
 	}
-	return lines
 }
 
 func statusText(success, known bool) string {
@@ -181,18 +197,42 @@ func statusText(success, known bool) string {
 	return "failed"
 }
 
-func (f *traceFlags) print(w io.Writer, l *messageadmin.MessageTrace) error {
-	lines := traceLines(l)
+// print prints the stories, and to standard error what may be missing.
+func (f *traceFlags) print(cmd *cobra.Command, result *messagestory.Result) error {
+	printStory := printStoryText
 	if f.Output.Value == "json" {
-		for i := range lines {
-			if err := render.PrintJSON(w, &lines[i]); err != nil {
-				return err
-			}
-		}
-		return nil
+		printStory = printStoryJSON
 	}
-	title := l.ID
-	for _, part := range []struct{ name, value string }{{"topic", l.Topic}, {"tag", l.Tags}, {"keys", l.Keys}} {
+	for _, s := range result.Stories {
+		if err := printStory(cmd.OutOrStdout(), s); err != nil {
+			return err
+		}
+	}
+	for _, fault := range result.TraceFaults {
+		cmd.PrintErrf("goddard: skipped: %v\n", fault)
+	}
+	if result.TracesCut {
+		most := cmp.Or(f.limit, messageadmin.DefaultKeyMax)
+		cmd.PrintErrf("goddard: older events are missing: a broker has more than %d trace messages; raise --limit\n", most)
+	}
+	for _, note := range result.Notes {
+		cmd.PrintErrln(render.Readable(note.String()))
+	}
+	return nil
+}
+
+func printStoryJSON(w io.Writer, s *messagestory.Story) error {
+	for i := range s.Steps {
+		if err := render.PrintJSON(w, traceLineOf(s, &s.Steps[i])); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func printStoryText(w io.Writer, s *messagestory.Story) error {
+	title := render.Readable(s.ID)
+	for _, part := range []struct{ name, value string }{{"topic", s.Topic}, {"tag", s.Tag}, {"keys", s.Keys}} {
 		if part.value != "" {
 			title += "  " + part.name + "=" + render.Readable(part.value)
 		}
@@ -200,20 +240,38 @@ func (f *traceFlags) print(w io.Writer, l *messageadmin.MessageTrace) error {
 	if _, err := render.Fprintln(w, title); err != nil {
 		return err
 	}
-	rows := render.Table{Head: []string{"EVENT", "AT", "GROUP", "CLIENT", "TOOK", "ATTEMPT", "STATUS", "BROKER"}}
-	for _, line := range lines {
-		took, attempt := "-", "-"
-		if line.CostMS != nil {
-			took = fmt.Sprintf("%d ms", *line.CostMS)
+	rows := render.Table{Head: []string{"AT", "STEP", "WHAT HAPPENED"}}
+	for i := range s.Steps {
+		step := &s.Steps[i]
+		at := "now"
+		if !step.Time.IsZero() {
+			at = render.MillisText(step.Time.UnixMilli())
 		}
-		if line.Retries != nil {
-			attempt = fmt.Sprint(*line.Retries + 1)
-		}
-		at := "-"
-		if line.ms > 0 {
-			at = render.MillisText(line.ms)
-		}
-		rows.Add(line.Event, at, cmp.Or(render.Readable(line.Group), "-"), cmp.Or(line.Client, "-"), took, attempt, render.Readable(line.Status), cmp.Or(line.Broker, "-"))
+		rows.Add(at, string(step.Kind), render.Readable(step.Text.String())+details(step, traceLineOf(s, step)))
 	}
 	return rows.Print(w)
+}
+
+// details returns what the text of a step leaves out, in parentheses, or "".
+func details(step *messagestory.Step, line *traceLine) string {
+	var parts []string
+	if step.Reason != "" {
+		parts = append(parts, "reason: "+render.Readable(step.Reason))
+	}
+	if step.Client != "" && (line.Traced || step.Kind == messagestory.Sent) {
+		parts = append(parts, "client "+render.Readable(step.Client))
+	}
+	if line.Broker != "" {
+		parts = append(parts, "broker "+render.Readable(line.Broker))
+	}
+	if line.CostMS != nil {
+		parts = append(parts, fmt.Sprintf("%d ms", *line.CostMS))
+	}
+	if step.Kind == messagestory.Failed || step.Kind == messagestory.Transaction {
+		parts = append(parts, render.Readable(line.Status))
+	}
+	if len(parts) == 0 {
+		return ""
+	}
+	return " (" + strings.Join(parts, ", ") + ")"
 }

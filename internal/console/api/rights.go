@@ -189,6 +189,12 @@ func (c *Call) MayRead(topic string) bool {
 	return !restricted || guard.May(caller, auth.Sub, auth.Topic, topic)
 }
 
+// MaySee reports whether the user may learn what a consumer group does.
+func (c *Call) MaySee(group string) bool {
+	guard, caller, restricted := c.Caller()
+	return !restricted || guard.May(caller, auth.Get|auth.Sub, auth.Group, group)
+}
+
 func remoteOf(r *http.Request) netip.AddrPort {
 	addr, _ := netip.ParseAddrPort(r.RemoteAddr)
 	return addr

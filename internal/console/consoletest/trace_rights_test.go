@@ -13,6 +13,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/console/ops/messageops"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -68,4 +70,42 @@ func TestCutTraceHasAWarning(t *testing.T) {
 		}
 	}
 	eventually(t, "the page says that the trace is cut", warns)
+}
+
+func TestStoryOnThePageOfAMessage(t *testing.T) {
+	t.Parallel()
+	users := auth.NewDirectory(auth.DirectoryConfig{Store: metadata.InMemory(), Guard: auth.NewGuard(auth.Config{})})
+	r := startWith(t, options{users: users})
+	r.must("POST", "/topics", map[string]any{"name": "orders", "queues": 1}, nil)
+	var sent messageops.SentMessage
+	r.must("POST", "/topics/orders/messages", map[string]any{"body": "order"}, &sent)
+	r.must("POST", "/groups", map[string]any{"name": "payroll"}, nil)
+	path := "/messages/orders/" + sent.Place
+	var page messageops.MessagePage
+	r.must("GET", path, nil, &page)
+	back := &protocol.SendBackRequest{Group: "payroll", Offset: page.Physical, DelayLevel: -1, FailureReason: "<b>declined</b>"}
+	_, err := r.console.Admin.Ask(t.Context(), r.cluster.Brokers[0].Addr, &remoting.Command{Code: protocol.ConsumerSendMsgBack, Header: header.Of(back)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the page has the dead letter", func() bool { return strings.Contains(r.page(path), "Became a dead letter of group payroll") })
+	req, _ := http.NewRequest("GET", r.server.URL+path, nil)
+	req.SetBasicAuth("admin", r.console.FirstPassword())
+	req.Header.Set("Accept-Language", "zh-CN")
+	if text := r.text(req); !strings.Contains(text, "成为消费组“payroll”的死信") || !strings.Contains(text, "&lt;b&gt;declined") {
+		t.Errorf("the Chinese page:\n%s", text)
+	}
+	if text := r.page("/messages?key=absent"); !strings.Contains(text, "No message there has expired yet.") {
+		t.Errorf("a search without a result:\n%s", text)
+	}
+
+	const password = "long enough"
+	r.must("POST", "/users", map[string]any{"name": "eve", "password": password, "role": "operator"}, nil)
+	denial := auth.Entry{Resource: auth.Resource{Kind: auth.Group, Name: "payroll"}, Actions: auth.All, Deny: true}
+	if _, err := users.Do(t.Context(), auth.Change{}, &auth.Command{Op: auth.OpGrant, Name: "eve", Entries: []auth.Entry{denial}}); err != nil {
+		t.Fatal(err)
+	}
+	if status, text := r.callAs("eve", password, "GET", path, nil, nil); status != http.StatusOK || strings.Contains(text, "payroll") {
+		t.Errorf("the story for a user who may not see the group: %d %s", status, text)
+	}
 }

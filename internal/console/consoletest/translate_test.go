@@ -67,6 +67,11 @@ func shownTexts(t *testing.T) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
+	stories, err := filepath.Glob("../../admin/messagestory/*.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	files = append(files, stories...)
 	files = append(files, "../../admin/messagesearch/report.go", "../../admin/messagesearch/hints.go")
 	for _, name := range slices.Concat(files, rules, []string{"../../admin/clusteradmin/outage.go", "../../admin/clusteradmin/impairment.go"}) {
 		if !strings.HasSuffix(name, "_test.go") {

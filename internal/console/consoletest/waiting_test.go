@@ -16,6 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/admin/messagestory"
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/console/ops/accessops"
 	"github.com/goddard-mq/goddard/internal/console/ops/messageops"
@@ -59,11 +60,11 @@ func TestTimedMessages(t *testing.T) {
 		t.Errorf("sending a waiting message again: %d %s", status, text)
 	}
 	r.must("POST", "/timers/cancel", map[string]any{"handle": page.Wait.Handle}, nil)
-	if r.must("GET", page.Path(), nil, &page); page.Wait.For != messageops.WasCancelled {
+	if r.must("GET", page.Path(), nil, &page); page.Wait.For != messagestory.WasCancelled {
 		t.Errorf("after the cancellation: %+v", page.Wait)
 	}
 	for _, query := range []string{"key=cart-1", "key=" + page.ID} {
-		if m := r.find(query); m.Delivery != messageops.WasCancelled || m.Path() != page.Path() {
+		if m := r.find(query); m.Delivery != messagestory.WasCancelled || m.Path() != page.Path() {
 			t.Errorf("after the cancellation, %s found %+v", query, m)
 		}
 	}
@@ -78,7 +79,7 @@ func TestTimedMessages(t *testing.T) {
 	r.must("POST", "/topics/reminders/messages", map[string]any{"body": "The order has expired", "deliverAt": "30m"}, &sent)
 	r.must("GET", "/timers", nil, &list)
 	r.must("POST", "/timers/deliver", map[string]any{"handle": sent.Handle}, nil)
-	if r.must("GET", list.Timers[0].Path(), nil, &page); page.Wait.For != messageops.WasDelivered {
+	if r.must("GET", list.Timers[0].Path(), nil, &page); page.Wait.For != messagestory.WasDelivered {
 		t.Errorf("after the early delivery: %+v", page.Wait)
 	}
 	if m := r.find("key=" + list.Timers[0].ID); m.Topic != "reminders" {
@@ -110,7 +111,7 @@ func TestTransactions(t *testing.T) {
 	defer func() { _ = p.Close() }()
 	_, _ = p.SendInTransaction(t.Context(), &client.Message{Topic: "payments", Keys: []string{"tx-1"}, Body: []byte("49.90")}, func(context.Context) error { return client.ErrUndecided })
 	m := r.find("key=tx-1")
-	if m.For != "payments" || m.Preview != "49.90" || m.Delivery != messageops.WaitsForCommit {
+	if m.For != "payments" || m.Preview != "49.90" || m.Delivery != messagestory.WaitsForCommit {
 		t.Errorf("the search found %+v", m)
 	}
 	var pending messageops.TransactionList
@@ -129,13 +130,13 @@ func TestTransactions(t *testing.T) {
 		r.must("GET", "/transactions", nil, &list)
 		return list.GivenUp == 1 && len(list.Transactions) == 0
 	})
-	if m := r.find("key=tx-1&topic=payments"); m.Delivery != messageops.WasGivenUp {
+	if m := r.find("key=tx-1&topic=payments"); m.Delivery != messagestory.WasGivenUp {
 		t.Errorf("after the checks, the search found %+v", m)
 	}
 	_, _ = p.SendInTransaction(t.Context(), &client.Message{Topic: "payments", Keys: []string{"tx-2"}, Body: []byte("5")}, func(context.Context) error { return errors.New("no money") })
-	eventually(t, "the transaction is rolled back", func() bool { return r.find("key=tx-2").Delivery == messageops.WasRolledBack })
+	eventually(t, "the transaction is rolled back", func() bool { return r.find("key=tx-2").Delivery == messagestory.WasRolledBack })
 	lost := r.find("topic=" + url.QueryEscape(protocol.TopicTransCheckMax))
-	if lost.Delivery != messageops.WasGivenUp || lost.For != "payments" {
+	if lost.Delivery != messagestory.WasGivenUp || lost.For != "payments" {
 		t.Errorf("the message whose transaction was given up: %+v", lost)
 	}
 	r.must("POST", lost.Path()+"/resend", map[string]any{}, nil)
@@ -149,7 +150,7 @@ func TestTransactions(t *testing.T) {
 		t.Errorf("%d given up, %d sent again, want 1 and 1", list.GivenUp, list.Resent)
 	}
 	eventually(t, "its page says that it was sent again", func() bool { return strings.Contains(r.page(lost.Path()), "already sent again to topic payments") })
-	if again := r.find("topic=" + url.QueryEscape(protocol.TopicTransCheckMax)); again.Delivery != messageops.WasDelivered {
+	if again := r.find("topic=" + url.QueryEscape(protocol.TopicTransCheckMax)); again.Delivery != messagestory.WasDelivered {
 		t.Errorf("after it was sent again: %+v", again)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/admin/messagestory"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/console/display"
 	"github.com/goddard-mq/goddard/internal/console/naming"
@@ -36,8 +37,8 @@ func functions(p *display.Printer) template.FuncMap {
 var Labels = map[string]string{
 	naming.KindNormal: "Topics of applications", naming.KindRetry: "Retry topics", naming.KindDead: "Dead-letter topics", naming.KindSystem: "Used by the system",
 	"name": "By name", "rate": "Busiest first", "groups": "Most groups first", "lag": "Highest lag first",
-	messageops.WaitsForTime: "delivered later", messageops.WaitsForCommit: "pending transaction", messageops.WasDelivered: "delivered", messageops.WasCancelled: "cancelled", messageops.WasRolledBack: "rolled back",
-	messageops.WasGivenUp: "given up", messageops.IsUnknown: "delivery unknown",
+	messagestory.WaitsForTime: "delivered later", messagestory.WaitsForCommit: "pending transaction", messagestory.WasDelivered: "delivered", messagestory.WasCancelled: "cancelled", messagestory.WasRolledBack: "rolled back",
+	messagestory.WasGivenUp: "given up", messagestory.IsUnknown: "delivery unknown",
 	"all": "All groups", "behind": "With lag", "faulty": "With faults",
 }
 

@@ -232,6 +232,7 @@ var requestNames = map[int32]string{
 	ChangeQuota:                          "CHANGE_QUOTA",
 	ListNamespaces:                       "LIST_NAMESPACES",
 	LimitNamespace:                       "LIMIT_NAMESPACE",
+	FindCopies:                           "FIND_COPIES",
 	GetMessageState:                      "GET_MESSAGE_STATE",
 	SkipMessages:                         "SKIP_MESSAGES",
 	PreviewSkip:                          "PREVIEW_SKIP",

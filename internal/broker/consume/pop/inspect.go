@@ -4,16 +4,20 @@
 package pop
 
 import (
+	"math"
+
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // observed is what this process has seen of the pops from a queue. It serves tools only, and is not stored.
 type observed struct {
-	popped  bool
-	from    int64        // earlier messages were finished before the first pop, or skipped
-	filter  store.Filter // of the last pop
-	ordered bool
+	popped bool
+	from   int64        // earlier messages were finished before the first pop, or skipped
+	filter store.Filter // of the last pop
+	// expression is the text of filter.
+	expression string
+	ordered    bool
 }
 
 // observe records a pop. Service.mu is held.
@@ -22,26 +26,54 @@ func (q *queue) observe(r *request) {
 		q.seen.popped, q.seen.from = true, q.floor()
 	}
 	q.seen.filter, q.seen.ordered = r.filter, r.ordered
+	q.seen.expression = r.expression
 }
 
-// Status returns the protocol.MessageState.Status of an offset, or "" if the group does not pop from the queue. A message also counts as
-// acknowledged if it was copied to another topic, or if the returned filter, which may be nil, does not match it.
-func (s *Service) Status(group, topic string, queueID int32, offset int64) (string, store.Filter) {
+// Inspection is what a group that pops has done with one message.
+type Inspection struct {
+	// Status is as in protocol.MessageState, or "" if the group does not pop from the queue. A message also counts as
+	// acknowledged if it was copied to another topic, or if Filter does not match it.
+	Status string
+	// Filter is that of the last pop, and Expression is its text. They are set only for a finished message.
+	Filter     store.Filter
+	Expression string
+	// Deliveries, VisibleAt and Holder describe the lease of an unacknowledged message. Holder may be unknown.
+	Deliveries int32
+	VisibleAt  int64
+	Holder     string
+}
+
+// Inspect returns what a group has done with the message at an offset.
+func (s *Service) Inspect(group, topic string, queueID int32, offset int64) Inspection {
 	s.mu.Lock()
 	defer s.unlock()
 	q := s.currentLocked(key{name{group, topic}, queueID})
 	if q == nil {
-		return "", nil
+		return Inspection{}
 	}
+	found := Inspection{Status: protocol.StatusWaiting}
 	switch l, leased := q.leases.get(offset); {
-	case leased && !l.isPlaceholder() && l.visibleAt > s.d.Now():
-		return protocol.StatusInFlight, nil
-	case leased || offset >= q.cursor:
-		return protocol.StatusWaiting, nil
-	case q.seen.popped && offset >= q.seen.from:
-		return protocol.StatusAcknowledged, q.seen.filter
+	case leased && !l.isPlaceholder():
+		found.Deliveries = min(l.redeliveries, math.MaxInt32-1) + 1
+		found.VisibleAt = l.visibleAt
+		found.Holder = q.holders[offset]
+		if l.visibleAt > s.d.Now() {
+			found.Status = protocol.StatusInFlight
+		}
+	case !leased && offset < q.cursor:
+		found = Inspection{Status: protocol.StatusPassed, Filter: q.seen.filter, Expression: q.seen.expression}
+		if q.seen.popped && offset >= q.seen.from {
+			found.Status = protocol.StatusAcknowledged
+		}
 	}
-	return protocol.StatusPassed, q.seen.filter
+	return found
+}
+
+// HasLedSince reports whether this process has been the master since a time in Unix milliseconds.
+func (s *Service) HasLedSince(ms int64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.leading && s.leadsSince <= ms
 }
 
 // Unordered reports whether the last pop of a group from some queue of a topic did not ask for order.

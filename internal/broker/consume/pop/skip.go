@@ -121,7 +121,7 @@ func (s *Service) skip(q *queue, h *protocol.SkipHeader) (p skipping, err error)
 		s.table.do(q, atOffset(opCursor, p.cursor))
 	}
 	if p.Skipped > 0 {
-		q.seen.from = max(q.seen.from, p.End) // Status must not call them acknowledged
+		q.seen.from = max(q.seen.from, p.End) // Inspect must not call them acknowledged
 	}
 	s.publishLocked(q)
 	s.journal.forceWrite = true // also an empty skip succeeds only at the master

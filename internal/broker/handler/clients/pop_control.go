@@ -52,6 +52,7 @@ func (h PopControlHandler) Skip(x *remoting.Exchange) (*remoting.Command, error)
 			err = h.View.Pop.CopyToDeadLetters(&stored)
 		default:
 			if result, err = h.View.Pop.Skip(&stored); err == nil {
+				h.View.NoteSkip(&stored, &result)
 				h.Logger.Info("messages skipped by request", "group", req.Group, "topic", req.Topic, "queue", req.QueueID, "offset", req.Offset,
 					"messages", result.Skipped, "dead_letter", req.DeadLetter, "addr", x.Conn.RemoteAddr())
 			}

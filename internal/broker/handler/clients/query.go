@@ -17,10 +17,12 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
+	"github.com/goddard-mq/goddard/internal/broker/deferred/delay"
 	"github.com/goddard-mq/goddard/internal/broker/handler"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/compact"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/tier"
+	"github.com/goddard-mq/goddard/internal/broker/view/groupview"
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -38,6 +40,8 @@ type QueryHandler struct {
 	Topics *topic.Table
 	Store  *store.Store
 	Tier   compact.Tiers
+	Groups *groupview.View
+	Levels func() delay.Levels
 }
 
 // Query returns the messages of a topic with a key or unique id.
@@ -46,25 +50,11 @@ func (h *QueryHandler) Query(x *remoting.Exchange) (*remoting.Command, error) {
 	if err := header.Decode(x.Request.Fields, &req); err != nil {
 		return nil, err
 	}
-	limit := req.MaxNum
-	if req.UniqueKey {
-		limit = h.Config.Load().Pull.QueryMax
-	}
 	ctx, cancel := handler.WhileConnected(x.Conn)
 	defer cancel()
-	before := int64(math.MaxInt64)
-	if req.Before != nil {
-		before = *req.Before
-	}
-	found, err := h.Store.QueryBefore(budget.NewContext(ctx, &x.Memory), req.Topic, req.Key, int(limit), req.BeginTimestamp, req.EndTimestamp, before)
+	found, err := h.find(ctx, &x.Memory, &req)
 	if err != nil {
-		return nil, fmt.Errorf("query topic %s by key: %w", req.Topic, err)
-	}
-	if !found.More && (!req.UniqueKey || found.Count == 0) {
-		q := tier.Query{Topic: req.Topic, Key: req.Key, Begin: req.BeginTimestamp, End: req.EndTimestamp, Before: before, Count: int(limit)}
-		if err := h.addArchived(ctx, &x.Memory, &found, q); err != nil {
-			return nil, err
-		}
+		return nil, err
 	}
 	fields := protocol.QueryResponse{IndexLastUpdateTimestamp: found.LastTimestamp, IndexLastUpdateOffset: found.LastPhysicalOffset}
 	if req.Before != nil {
@@ -75,6 +65,27 @@ func (h *QueryHandler) Query(x *remoting.Exchange) (*remoting.Command, error) {
 		answer.Code, answer.Remark = protocol.QueryNotFound, "can not find message, maybe time range not correct"
 	}
 	return answer, nil
+}
+
+// find returns the records of a query from the log and from the tiered store. It adds their size to memory.
+func (h *QueryHandler) find(ctx context.Context, memory *budget.Reservation, req *protocol.QueryRequest) (store.QueryResult, error) {
+	limit := req.MaxNum
+	if req.UniqueKey {
+		limit = h.Config.Load().Pull.QueryMax
+	}
+	before := int64(math.MaxInt64)
+	if req.Before != nil {
+		before = *req.Before
+	}
+	found, err := h.Store.QueryBefore(budget.NewContext(ctx, memory), req.Topic, req.Key, int(limit), req.BeginTimestamp, req.EndTimestamp, before)
+	if err != nil {
+		return found, fmt.Errorf("query topic %s by key: %w", req.Topic, err)
+	}
+	if !found.More && (!req.UniqueKey || found.Count == 0) {
+		q := tier.Query{Topic: req.Topic, Key: req.Key, Begin: req.BeginTimestamp, End: req.EndTimestamp, Before: before, Count: int(limit)}
+		err = h.addArchived(ctx, memory, &found, q)
+	}
+	return found, err
 }
 
 // QueryAll returns the messages with a key in all topics that the caller may read, except system topics.
@@ -119,12 +130,18 @@ func (h *QueryHandler) withoutReplaced(records []byte) []byte {
 		if err != nil { // the store has decoded them before
 			return append(kept, records...)
 		}
-		if t := h.Topics.GetBytes(r.Topic); t == nil || r.PhysicalOffset >= t.Since || h.Topics.IsSystem(t.TopicName) {
+		if !h.isReplaced(&r) {
 			kept = append(kept, records[:n]...)
 		}
 		records = records[n:]
 	}
 	return kept
+}
+
+// isReplaced reports whether the topic of a record was deleted and created again.
+func (h *QueryHandler) isReplaced(r *message.Record) bool {
+	t := h.Topics.GetBytes(r.Topic)
+	return t != nil && r.PhysicalOffset < t.Since && !h.Topics.IsSystem(t.TopicName)
 }
 
 // reserveRead adds the bytes that a handler on a pool is about to read to memory. The error wraps budget.ErrNoMemory.

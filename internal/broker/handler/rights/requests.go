@@ -37,6 +37,7 @@ func requestRights() map[int32]router.Rights {
 	set(router.Rights{Stored: true}, protocol.EndTransaction, protocol.ViewMessageByID, protocol.ResumeCheckHalfMessage)
 	set(router.Rights{Topic: topic}, protocol.RecallMessage, protocol.QueryMessage, protocol.SearchMessages)
 	set(router.Rights{Stored: true, Note: "other topics are not searched"}, protocol.QueryAllTopics)
+	set(router.Rights{Stored: true, Note: "other topics, and groups without Get or Sub, are left out"}, protocol.FindCopies)
 
 	// Requests of consumers.
 	set(router.Rights{Find: needAsMember, Lasts: router.LongPoll}, protocol.PullMessage, protocol.LitePullMessage)

@@ -40,8 +40,8 @@ type storedAccess struct {
 
 // storedAccesses lists, by request code, the requests that refer to a stored message by its physical offset.
 //
-// QUERY_ALL_TOPICS, which searches many topics for a message, is not listed. Its handler checks the caller's rights
-// itself, and skips the topics that the caller may not read.
+// QUERY_ALL_TOPICS and FIND_COPIES, which search many topics for a message, are not listed. Their handlers check the
+// caller's rights themselves, and skip the topics that the caller may not read.
 var storedAccesses = map[int32]storedAccess{
 	protocol.ViewMessageByID: {auth.Sub, func(f header.Fields) (int64, error) {
 		var h protocol.ViewRequest

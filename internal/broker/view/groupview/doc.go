@@ -14,5 +14,5 @@
 // their parent. For example, the parent "chats" can have one lite topic for each chat.
 //
 // This package stores nothing. It computes its answers from the consumer offsets, the stored messages, and package
-// pop's record of the messages in flight.
+// pop's record of the messages in flight. It only remembers, in memory, which messages the latest resets have skipped.
 package groupview

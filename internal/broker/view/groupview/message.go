@@ -62,39 +62,7 @@ func (v *View) statusOfCopy(group string, last *message.Record) string {
 
 // status returns what a group has done with one record, without regard to its copies.
 func (v *View) status(group string, r *message.Record) string {
-	topic, id, offset := string(r.Topic), r.QueueID, r.QueueOffset
-	if v.IsLite(group, topic) {
-		name, _ := message.FindProperty(r.Properties, message.PropLiteTopic)
-		topic, id = protocol.LiteQueue(topic, string(name)), 0
-		if offset = message.OffsetInLMQ(r.Properties, topic); offset < 0 {
-			return protocol.StatusFiltered // it is in no lite topic
-		}
-	}
-	members := v.Members.Consumers(group)
-	if (members != nil && members.Model == protocol.Broadcasting) || v.Groups.Get(group).DeliversToAll() {
-		return protocol.StatusBroadcast
-	}
-	status, selecting := v.Pop.Status(group, topic, id, offset)
-	if status == "" {
-		_, committed := v.Offsets.Query(topic, group, id)
-		switch q := v.Queue(group, topic, id); {
-		case offset < q.Next:
-			status = protocol.StatusPassed
-		case members != nil && members.Type == protocol.ConsumeActively && !committed: // the progress may be stored elsewhere
-			status = protocol.StatusUnknown
-		case members != nil && offset < q.Delivered:
-			status = protocol.StatusInFlight
-		default:
-			status = protocol.StatusWaiting
-		}
-	}
-	if f := v.Backlog.Filter(group, topic); f != nil && selecting == nil && status != protocol.StatusAcknowledged {
-		selecting = f
-	}
-	if status != protocol.StatusWaiting && selecting != nil && !store.Matches(selecting, r) {
-		return protocol.StatusFiltered
-	}
-	return status
+	return v.reader(group, group, r).Status
 }
 
 // newestCopy returns the last retry or dead letter of a group that was made of a message, or nil. complete is false if copies cannot be

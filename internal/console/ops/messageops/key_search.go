@@ -15,6 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/console/api"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // shownByKey is the number of messages of a page of a search for a key. See also ShownMessages.
@@ -66,6 +67,9 @@ func findKey(ctx context.Context, c *api.Call, list *MessageList) error {
 		}
 	}
 	setDelivery(ctx, c, list.Messages)
+	if len(hits)+len(list.Messages) == 0 {
+		explainAbsence(ctx, c, list)
+	}
 	return nil
 }
 
@@ -78,7 +82,7 @@ func keyHits(ctx context.Context, c *api.Call, list *MessageList, query messagea
 		if !namespace.Holds(c.Namespace, &m.Record) {
 			return
 		}
-		h := keyHit{RowOf(m), !isCancellation(m) && sel.Matches(m), m.IsWaiting()}
+		h := keyHit{RowOf(m), m.Property(message.PropTimerDelUniqueKey) == "" && sel.Matches(m), m.IsWaiting()}
 		mu.Lock()
 		defer mu.Unlock()
 		hits = append(hits, h)

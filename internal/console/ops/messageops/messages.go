@@ -25,7 +25,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/console/naming"
 	"github.com/goddard-mq/goddard/internal/console/watch"
 	"github.com/goddard-mq/goddard/internal/parallel"
-	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -46,6 +45,7 @@ type MessageList struct {
 	NoTopic  bool          `json:"-"`
 	Similar  []string      `json:"-"` // topics that may have been meant, if there is no such topic
 	Read     int64         `json:"readMessages,omitempty" doc:"number of messages whose body was compared with the parameter text; present only for a search by text without a key"`
+	Notes    []string      `json:"notes,omitempty" doc:"what was searched, and whether messages have expired there; present only if a search for a key has no result"`
 	Older    time.Time     `json:"older,omitzero" doc:"value to send as the parameter until to get the next page; absent if there are no older messages"`
 }
 
@@ -65,7 +65,8 @@ type MessageRow struct {
 	Reason     string    `json:"failureReason,omitempty" doc:"why the last attempt to consume the message failed; absent if no reason was reported"`
 
 	broker string
-	slot   time.Time // at which a timed message is due
+	// waiting describes the message if For is set.
+	waiting *protocol.MessageCopy
 }
 
 // Path returns the path of the message's page.
@@ -80,11 +81,9 @@ func RowOf(m *messageadmin.Stored) MessageRow {
 		ID: m.ID(), Topic: string(m.Topic), Place: m.Place().String(), Tag: m.Tag(), Keys: m.Keys(), Stored: m.StoredAt(), Size: len(m.Body),
 		Attempts: m.ReconsumeTimes, Reason: m.FailureReason(), broker: m.Broker,
 	}
-	if row.Topic == protocol.TopicTransCheckMax {
+	if protocol.DeliversLater(row.Topic) {
 		row.For = m.Origin()
-	}
-	if m.IsWaiting() {
-		row.For, row.slot = m.Origin(), time.UnixMilli(naming.Number(m.Property(message.PropTimerOutMs)))
+		row.waiting = new(protocol.CopyOf(&m.Record))
 	}
 	body, err := m.Content()
 	if err != nil {

@@ -288,4 +288,4 @@ func (f *ownerFilter) MatchRecord(r *message.Record) bool {
 }
 
 // PropReturnedBy is the property of a message that a lane has returned to its base. It holds the name of the lane.
-const PropReturnedBy = "RETURNED_BY_LANE"
+const PropReturnedBy = protocol.PropReturnedByLane
