@@ -130,3 +130,18 @@ func TestDeletedFileIsBegunAgain(t *testing.T) {
 		t.Errorf("logged: %s", &logged)
 	}
 }
+
+func TestQueryOfActions(t *testing.T) {
+	t.Parallel()
+	l := open(t, t.TempDir())
+	for _, hour := range []time.Duration{5, 1, 6, 7} { // The clock was set back after the first entry.
+		l.Add(Entry{Time: begin.Add(hour * time.Hour), Action: "wanted"})
+		l.Add(Entry{Time: begin.Add(hour * time.Hour), Action: "other"})
+	}
+	for quick, want := range map[bool]int{false: 3, true: 2} {
+		q := Query{Filter: Filter{Since: begin.Add(2 * time.Hour)}, Limit: 10, Actions: []string{"wanted"}, Quick: quick}
+		if entries, more, err := l.Answer(q); len(entries) != want || more || err != nil {
+			t.Errorf("quick %t: %d entries, want %d; more %t, %v", quick, len(entries), want, more, err)
+		}
+	}
+}

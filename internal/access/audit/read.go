@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
@@ -35,8 +36,8 @@ type cursor struct {
 	newer time.Time // of the last entry that was decoded; at first, the present time
 }
 
-func (l *Log) advance(c *cursor, f *Filter) error {
-	text := bytes.ToLower([]byte(f.Text))
+func (l *Log) advance(c *cursor, q *Query) error {
+	text := bytes.ToLower([]byte(q.Text))
 	for {
 		line, err := c.line(l.readFile)
 		if c.entry = nil; line == nil {
@@ -53,7 +54,10 @@ func (l *Log) advance(c *cursor, f *Filter) error {
 			continue
 		}
 		c.newer = e.Time
-		if f.has(&e) {
+		if q.Quick && e.Time.Before(q.Since) {
+			return nil
+		}
+		if q.has(&e) && (len(q.Actions) == 0 || slices.Contains(q.Actions, e.Action)) {
 			c.entry = &e
 			return nil
 		}
@@ -94,10 +98,17 @@ func (l *Log) readFile(path string) ([]byte, error) {
 
 // Newest returns entries that match a filter, the newest first, after skipping some. more reports whether there are others.
 func (l *Log) Newest(f Filter, skip, limit int) (entries []Entry, more bool, err error) {
+	return l.read(&Query{Filter: f, Limit: limit}, skip)
+}
+
+// Answer returns the entries that a query selects, the newest first. more reports whether there are others.
+func (l *Log) Answer(q Query) (entries []Entry, more bool, err error) { return l.read(&q, 0) }
+
+func (l *Log) read(q *Query, skip int) (entries []Entry, more bool, err error) {
 	l.Flush()
 	changes := &cursor{backward: backward{series: &l.changes}, newer: l.Now()}
 	refusals := &cursor{backward: backward{series: &l.refusals}, newer: l.Now()}
-	for err = cmp.Or(l.advance(changes, &f), l.advance(refusals, &f)); err == nil; {
+	for err = cmp.Or(l.advance(changes, q), l.advance(refusals, q)); err == nil; {
 		newer := changes
 		if changes.entry == nil || refusals.entry != nil && refusals.entry.Time.After(changes.entry.Time) {
 			newer = refusals
@@ -107,12 +118,12 @@ func (l *Log) Newest(f Filter, skip, limit int) (entries []Entry, more bool, err
 			return entries, false, nil
 		case skip > 0:
 			skip--
-		case len(entries) == limit:
+		case len(entries) == q.Limit:
 			return entries, true, nil
 		default:
 			entries = append(entries, *newer.entry)
 		}
-		err = l.advance(newer, &f)
+		err = l.advance(newer, q)
 	}
 	return nil, false, err
 }
@@ -121,6 +132,14 @@ func (l *Log) Newest(f Filter, skip, limit int) (entries []Entry, more bool, err
 type Query struct {
 	Filter
 	Limit int `json:"limit"` // from 1 to MaxLimit
+
+	// Servers of 1.2.0 ignore the following fields.
+
+	// Actions selects only the entries with one of these actions, unless it is empty.
+	Actions []string `json:"actions,omitempty"`
+	// Quick ends the search at the first entry before Since, instead of reading the whole log. The search then misses
+	// entries that were written before the clock was set back.
+	Quick bool `json:"quick,omitempty"`
 }
 
 // MaxLimit is the largest Query.Limit.

@@ -28,7 +28,7 @@ func Route(log *audit.Log, process string, gate router.Gate) router.Route {
 		}
 		page := audit.Page{Process: process}
 		var err error
-		if page.Entries, page.More, err = log.Newest(q.Filter, 0, q.Limit); err != nil {
+		if page.Entries, page.More, err = log.Answer(q); err != nil {
 			return nil, err
 		}
 		body, err := json.Marshal(page)
