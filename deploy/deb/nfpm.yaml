@@ -51,6 +51,9 @@ contents:
   - src: LICENSE
     dst: /usr/share/doc/goddard/copyright
     file_info: {mode: 0644}
+  - src: NOTICE
+    dst: /usr/share/doc/goddard/NOTICE
+    file_info: {mode: 0644}
 scripts:
   postinstall: deploy/deb/postinst
   preremove: deploy/deb/prerm

@@ -71,7 +71,7 @@ func TestTasks(t *testing.T) {
 		b.find(".healthy", "messages exist only once: broker-a")
 		b.find(".tile", "500")
 		b.find("td", "analytics")
-		b.until(`document.querySelectorAll(".chart .line").length >= 4`)
+		b.until(`document.querySelectorAll(".chart canvas").length == 4`)
 	})
 	t.Run("find the message with order id 4711, see its life, send it again", func(t *testing.T) {
 		b.t = t

@@ -263,7 +263,7 @@ func (r *release) imageConfig(arch string, image v1.Image) *v1.ConfigFile {
 	return c
 }
 
-// modules writes the modules in a binary as a CycloneDX document.
+// modules writes the modules and the npm packages in a binary as a CycloneDX document.
 func (r *release) modules(binary string) error {
 	info, err := buildinfo.ReadFile(binary)
 	if err != nil {
@@ -281,6 +281,11 @@ func (r *release) modules(binary string) error {
 		}
 		components = append(components, component(m.Path, m.Version))
 	}
+	scripts, err := embeddedScripts()
+	if err != nil {
+		return err
+	}
+	components = append(components, scripts...)
 	self := component(module, r.version)
 	self.Type = cyclonedx.ComponentTypeApplication
 	bom := cyclonedx.NewBOM()

@@ -93,8 +93,9 @@ func TestScriptsAskThePolicy(t *testing.T) {
 	}
 }
 
-func TestSBOMNamesTheStandardLibrary(t *testing.T) {
+func TestSBOMNamesTheStandardLibraryAndTheScripts(t *testing.T) {
 	self, err := os.ReadFile(os.Args[0])
+	t.Chdir("../..")
 	binary := filepath.Join(t.TempDir(), "binary")
 	if err == nil {
 		err = os.WriteFile(binary, self, 0o600)
@@ -112,6 +113,14 @@ func TestSBOMNamesTheStandardLibrary(t *testing.T) {
 	want := "pkg:golang/stdlib@" + goVersion(runtime.Version())
 	if !slices.ContainsFunc(*bom.Components, func(c cyclonedx.Component) bool { return c.Name == "stdlib" && c.PackageURL == want }) {
 		t.Errorf("%s is missing", want)
+	}
+	i := slices.IndexFunc(*bom.Components, func(c cyclonedx.Component) bool { return strings.HasPrefix(c.PackageURL, "pkg:npm/uplot@") })
+	if i < 0 {
+		t.Fatal("uPlot is missing")
+	}
+	notice, err := os.ReadFile("NOTICE")
+	if named := "uPlot " + (*bom.Components)[i].Version + " "; err != nil || !strings.Contains(string(notice), named) {
+		t.Errorf("NOTICE does not name %s: %v", named, err)
 	}
 	if got := bom.Metadata.Component.PackageURL; !strings.HasSuffix(got, "@v1.2.3%2Bbuild") {
 		t.Errorf("the version is not escaped in %s", got)

@@ -43,7 +43,8 @@ type Call struct {
 	Partly   bool     // see Operation
 	Absent   []string // brokers whose data the result lacks
 	Warnings []string
-	Notes    map[string]any // further details for the audit log
+	Notes    map[string]any     // further details for the audit log
+	Headings map[string]Heading // of the columns by which the lists of the result can be sorted, by key; see Sort
 
 	Namespace  string   // to which the operation is limited, or ""; see EnterNamespace
 	Selected   string   // the namespace that the user has selected in the browser, or ""
@@ -66,9 +67,9 @@ func (s *Services) NewCall(r *http.Request, u account.User) (*Call, error) {
 	}
 	snaps, fault := s.Watcher.Snapshots(r.Context())
 	if x.Fault = fault; admin.IsCode(fault, protocol.NoPermission) {
-		x.Warnings = append(x.Warnings, redact.Text("the name servers "+strings.Join(s.NameServers, ", ")+" refuse this console: "+fault.Error()))
+		x.Warnings = append(x.Warnings, redact.Text(x.Say("the name servers %s refuse this console: %v", strings.Join(s.NameServers, ", "), fault)))
 	} else if fault != nil {
-		x.Warnings = append(x.Warnings, redact.Text("the name servers "+strings.Join(s.NameServers, ", ")+" do not respond: "+fault.Error()))
+		x.Warnings = append(x.Warnings, redact.Text(x.Say("the name servers %s do not respond: %v", strings.Join(s.NameServers, ", "), fault)))
 	}
 	wanted, chosen := r.URL.Query().Get("cluster"), cookie("cluster")
 	for i, snap := range snaps {
@@ -152,24 +153,11 @@ func (c *Call) Say(format string, args ...any) string {
 	return (&display.Printer{Lang: c.Lang}).T(format, args...)
 }
 
+// Node translates the name of a broker process.
+func (c *Call) Node(title string) string { return (&display.Printer{Lang: c.Lang}).Node(title) }
+
 // Since returns how long ago a time was, for a person.
 func (c *Call) Since(t time.Time) string { return (&display.Printer{Lang: c.Lang}).Span(time.Since(t)) }
-
-// NewChart returns a chart with series of the history. lines are pairs of a name and a key in the history.
-func (c *Call) NewChart(title string, u display.Unit, s watch.Span, lines ...string) display.Chart {
-	now := time.Now()
-	ch := display.Chart{Title: title, Unit: u, Start: s.Start(now), Step: s.Step}
-	for i := 0; i < len(lines); i += 2 {
-		key := c.Snap.Cluster + "/" + lines[i+1]
-		values := c.History.Read(key, s, now)
-		line := display.Series{Name: lines[i], Values: make([]display.Point, len(values)), Now: display.Point(c.History.Newest(key, now))}
-		for j, v := range values {
-			line.Values[j] = display.Point(v)
-		}
-		ch.Series = append(ch.Series, line)
-	}
-	return ch
-}
 
 // OpenLetters returns the number of dead letters of a group that were not resent.
 func (c *Call) OpenLetters(group string) int64 {

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
@@ -14,6 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/console/display"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -44,10 +46,27 @@ var Absences = []error{
 	clusteradmin.ErrNoSetting, messageadmin.ErrUnknownOffsetID,
 }
 
+// BadTimes are the errors about times in a request that have a translation.
+var BadTimes = []error{textvalue.ErrNoTime, textvalue.ErrReversed}
+
+// translated returns the arguments of an error's format, with translations in place of BadTimes.
+func translated(p *display.Printer, args []any) []any {
+	args = slices.Clone(args)
+	for i, arg := range args {
+		err, _ := arg.(error)
+		for _, bad := range BadTimes {
+			if text := p.T(bad.Error()); errors.Is(err, bad) && text != bad.Error() {
+				args[i] = text
+			}
+		}
+	}
+	return args
+}
+
 // Text returns the text of an error. Errors of other packages are in English; the most common ones get a translation before it.
 func Text(p *display.Printer, err error) string {
 	if e, ok := errors.AsType[*requestError](err); ok {
-		return p.T(e.format, e.args...)
+		return p.T(e.format, translated(p, e.args)...)
 	}
 	for _, absent := range Absences {
 		if text := p.T(absent.Error()); errors.Is(err, absent) && text != absent.Error() {

@@ -61,7 +61,7 @@ func TestResourcesOfServers(t *testing.T) {
 			t.Errorf("%s: %s", round.situation, diff)
 		}
 	}
-	page, err := clusterops.ListServers(t.Context(), &api.Call{Snap: w.Last}, nil)
+	page, err := clusterops.ListServers(t.Context(), &api.Call{Snap: w.Last}, &clusterops.ServersQuery{})
 	shown := httptest.NewRecorder()
 	view.NewPages().Show(shown, httptest.NewRequest("GET", "/servers", nil), nil, "servers", 200, page)
 	if n := strings.Count(shown.Body.String(), "not reported"); err != nil || n != 5 {

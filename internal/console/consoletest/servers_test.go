@@ -23,7 +23,7 @@ func TestImpairedServerIsShownUnlessItIsDown(t *testing.T) {
 	if warnings := clusterops.ImpairedServers(c); len(warnings) != 1 || !strings.HasPrefix(warnings[0].Text, "The server a:9876 is impaired. A sync of its disk takes 800ms.") {
 		t.Errorf("warnings: %+v", warnings)
 	}
-	page, err := clusterops.ListServers(t.Context(), c, nil)
+	page, err := clusterops.ListServers(t.Context(), c, &clusterops.ServersQuery{})
 	if err != nil || page.Servers[0].Impaired == nil || page.Servers[0].Impaired.Value != 800 || page.Servers[1].Impaired != nil {
 		t.Errorf("page %+v, error %v", page, err)
 	}

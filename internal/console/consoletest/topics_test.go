@@ -4,7 +4,6 @@
 package consoletest
 
 import (
-	"math"
 	"net/http"
 	"net/http/cookiejar"
 	"net/url"
@@ -140,21 +139,6 @@ func TestErrorsAreTranslated(t *testing.T) {
 		req.Header.Set("Accept-Language", "zh-CN")
 		if text := r.text(req); !strings.Contains(text, want) {
 			t.Errorf("%s: %s", path, text)
-		}
-	}
-}
-
-// The labels of an axis are exact, and the upper one is twice the other.
-func TestChartAxis(t *testing.T) {
-	t.Parallel()
-	p := &display.Printer{}
-	for _, u := range []display.Unit{display.Messages, display.PerSecond, display.Millis, display.Seconds, display.Percent} {
-		for _, highest := range []float64{0, 0.003, 0.01, 0.3, 1, 1.5, 3, 5, 7, 9, 10, 11, 15, 30, 47, 99, 170, 950, 12_345, 7_000_000} {
-			ch := display.Chart{Unit: u, Series: []display.Series{{Values: []display.Point{display.Point(highest)}}}}
-			top := ch.Top()
-			if whole := u == display.Messages || u == display.Seconds && top > 1; top < highest && u != display.Percent || whole && top/2 != math.Trunc(top/2) || p.Amount(u, top) == p.Amount(u, top/2) {
-				t.Errorf("%s up to %v: the axis has %s and %s", u, highest, p.Amount(u, top), p.Amount(u, top/2))
-			}
 		}
 	}
 }

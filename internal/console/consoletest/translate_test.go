@@ -24,6 +24,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/console/server"
 	"github.com/goddard-mq/goddard/internal/console/view"
 	"github.com/goddard-mq/goddard/internal/console/web"
+	"github.com/goddard-mq/goddard/internal/observe/events"
 )
 
 var (
@@ -89,14 +90,20 @@ func shownTexts(t *testing.T) []string {
 		texts = append(texts, text)
 	}
 	for _, o := range ops.Operations() {
-		if o.Changes() {
-			texts = append(texts, o.Action)
-		}
+		texts = append(texts, o.Action)
 	}
+	for _, kind := range events.Kinds {
+		texts = append(texts, string(kind))
+	}
+	texts = append(texts, "info", "warning", "error") // These are the levels of events.
+	// These are the usual actions that brokers write to the audit log.
+	texts = append(texts, "reset offset", "clone offset", "delete offsets", "update broker config", "unset broker config", "reload settings",
+		"update topic", "delete topic", "delete topics", "purge topic", "update group", "delete group", "delete groups",
+		"apply definitions", "check definitions", "change user", "change quota", "read secret keys")
 	for _, text := range topicops.Accesses {
 		texts = append(texts, text)
 	}
-	for _, err := range apierror.Absences {
+	for _, err := range slices.Concat(apierror.Absences, apierror.BadTimes) {
 		texts = append(texts, err.Error())
 	}
 	texts = append(texts, string(config.Immediately), string(config.AfterRestart), string(config.AtStartOnly))

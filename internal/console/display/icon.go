@@ -26,6 +26,7 @@ var icons = map[string]string{
 	"audit":        `<path d="M6 3h9l4 4v14H6zM9 12h7M9 16h7M9 8h3"/>`,
 	"reference":    `<path d="m8 7-5 5 5 5M16 7l5 5-5 5M14 4l-4 16"/>`,
 	"search":       `<circle cx="11" cy="11" r="7"/><path d="m16.5 16.5 4.5 4.5"/>`,
+	"zoom-out":     `<circle cx="11" cy="11" r="7"/><path d="m16.5 16.5 4.5 4.5M8 11h6"/>`,
 	"menu":         `<path d="M4 6h16M4 12h16M4 18h16"/>`,
 	"theme":        `<path d="M20 14.5A8.5 8.5 0 0 1 9.5 4 8.5 8.5 0 1 0 20 14.5z"/>`,
 	"copy":         `<rect x="9" y="9" width="11" height="11" rx="2"/><path d="M15 5V4H4v11h1"/>`,

@@ -31,6 +31,14 @@ func (p *Printer) T(text string, args ...any) string {
 	return fmt.Sprintf(text, args...)
 }
 
+// Node translates the name of a broker process, as naming.NodeTitle returns it.
+func (p *Printer) Node(title string) string {
+	if name, id, isSlave := strings.Cut(title, " slave "); isSlave {
+		return p.T("%s slave %s", name, id)
+	}
+	return title
+}
+
 // When returns a time with its age in a tooltip.
 func (p *Printer) When(t time.Time) template.HTML {
 	if t.IsZero() {
@@ -106,23 +114,23 @@ func (p *Printer) Span(d time.Duration) string {
 	case d < 0:
 		return "–"
 	case d < time.Second:
-		return fmt.Sprintf("%d ms", d.Milliseconds())
+		return p.T("%d ms", d.Milliseconds())
 	case d < time.Minute:
-		return fmt.Sprintf("%d s", int(d.Seconds()))
+		return p.T("%d s", int(d.Seconds()))
 	case d < time.Hour:
-		return two(int(d.Minutes()), "min", int(d.Seconds())%60, "s")
+		return two(p.T("%d min", int(d.Minutes())), p.T("%d s", int(d.Seconds())%60), int(d.Seconds())%60)
 	case d < 24*time.Hour:
-		return two(int(d.Hours()), "h", int(d.Minutes())%60, "min")
+		return two(p.T("%d h", int(d.Hours())), p.T("%d min", int(d.Minutes())%60), int(d.Minutes())%60)
 	}
-	return two(int(d.Hours())/24, "d", int(d.Hours())%24, "h")
+	return two(p.T("%d d", int(d.Hours())/24), p.T("%d h", int(d.Hours())%24), int(d.Hours())%24)
 }
 
-// two returns two numbers with their units, or only the first if the second is 0.
-func two(n int, unit string, m int, smaller string) string {
-	if m == 0 {
-		return fmt.Sprintf("%d %s", n, unit)
+// two joins the texts of two amounts. It leaves out the smaller one if its value is 0.
+func two(larger, smaller string, value int) string {
+	if value == 0 {
+		return larger
 	}
-	return fmt.Sprintf("%d %s %d %s", n, unit, m, smaller)
+	return larger + " " + smaller
 }
 
 // Amount returns a value of a chart with its unit.

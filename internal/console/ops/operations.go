@@ -25,6 +25,7 @@ func Operations() []*api.Operation {
 		api.Operate("GET /search", account.Viewer, "find topics, groups and brokers by name", clusterops.SearchNames).
 			ShownBy("search").FromBrokers(),
 		api.Operate("GET /history", account.Viewer, "read the history of a measurement", clusterops.ReadHistory),
+		api.Operate("GET /marks", account.Viewer, "list the marks of charts", clusterops.ListMarks),
 
 		api.Operate("GET /topics", account.Viewer, "list topics", topicops.ListTopics).ShownBy("topics").FromBrokers(),
 		api.Operate("POST /topics", account.Operator, "create a topic", topicops.CreateTopic),

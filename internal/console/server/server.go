@@ -65,7 +65,7 @@ func (s *Server) routes(table []*api.Operation) http.Handler {
 		d["servers"] = []ops.Object{{"url": view.PrefixOf(r) + api.Prefix}}
 		writeJSON(w, http.StatusOK, d)
 	})
-	mux.HandleFunc("GET /assets/{hash}/{name}", view.ServeAsset)
+	mux.HandleFunc("GET /assets/{hash}/{name...}", view.ServeAsset)
 	mux.HandleFunc("GET /favicon.ico", func(w http.ResponseWriter, r *http.Request) {
 		view.Redirect(w, r, view.AssetPath("icon.svg"), http.StatusFound)
 	})

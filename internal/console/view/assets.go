@@ -18,11 +18,11 @@ import (
 // assetHash is in the paths of style sheet and scripts, so that browsers can keep them and still get new versions.
 var assetHash = sync.OnceValue(func() string {
 	sum := sha256.New()
-	entries, _ := fs.ReadDir(web.Files, ".")
-	for _, e := range entries {
-		data, _ := web.Files.ReadFile(e.Name())
+	_ = fs.WalkDir(web.Files, ".", func(name string, _ fs.DirEntry, _ error) error {
+		data, _ := web.Files.ReadFile(name) // A directory has no data.
 		_, _ = sum.Write(data)
-	}
+		return nil
+	})
 	return hex.EncodeToString(sum.Sum(nil))[:12]
 })
 

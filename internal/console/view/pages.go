@@ -63,6 +63,10 @@ type pageData struct {
 	Data     any
 
 	Freshness string // warning about old or incomplete data, or ""
+	Status    int    // of the response
+
+	headings map[string]api.Heading
+	printer  *display.Printer
 
 	Confined   string   // the namespace to which the user is confined, or ""
 	Namespace  string   // the selected namespace, or ""
@@ -97,7 +101,7 @@ func (v pageData) MessagesURL() *url.URL { return &url.URL{Path: "/messages"} }
 func (v pageData) May(needs account.Role) bool { return v.User.Role.May(needs) }
 
 func (p *Pages) Show(w http.ResponseWriter, r *http.Request, c *api.Call, page string, status int, data any) {
-	v := pageData{Page: page, Lang: api.LangOf(r), URL: r.URL, Origin: "http://" + r.Host, Data: data}
+	v := pageData{Page: page, Lang: api.LangOf(r), URL: r.URL, Origin: "http://" + r.Host, Data: data, Status: status}
 	if IsSecure(r) {
 		v.Origin = "https://" + r.Host
 	}
@@ -110,7 +114,9 @@ func (p *Pages) Show(w http.ResponseWriter, r *http.Request, c *api.Call, page s
 		v.User, v.Cluster, v.Clusters, v.Warnings, v.Absent, print.Zone = c.User, c.Snap.Cluster, c.Clusters, c.Warnings, c.Absent, c.Zone
 		v.Confined, v.Namespace, v.Namespaces = c.User.Namespace, c.Selected, c.Selectable
 		v.Freshness = c.FreshnessNotice(page)
+		v.headings = c.Headings
 	}
+	v.printer = print
 	var out bytes.Buffer
 	t, err := p.Template(page)
 	if err == nil {

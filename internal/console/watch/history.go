@@ -224,30 +224,6 @@ func (h *History) Newest(name string, now time.Time) float64 {
 	return math.NaN()
 }
 
-// Span is a part of the history that a chart shows.
-type Span struct {
-	Name string
-	ring int
-	Step int64 // s, of a point in the chart; a multiple of the ring's step
-	n    int64 // number of points
-}
-
-// spans are the ranges that pages offer.
-var spans = []Span{{"1h", 0, 20, 180}, {"6h", 1, 60, 360}, {"24h", 2, 300, 288}, {"14d", 3, 3600, 336}}
-
-// SpanOf returns the span with a name, or the first one.
-func SpanOf(name string) Span {
-	for _, s := range spans {
-		if s.Name == name {
-			return s
-		}
-	}
-	return spans[0]
-}
-
-// Start returns the time of the first point of a chart that ends now.
-func (s Span) Start(now time.Time) time.Time { return time.Unix((now.Unix()/s.Step-s.n+1)*s.Step, 0) }
-
 // Read returns the points of a series; NaN where there is no value.
 func (h *History) Read(name string, s Span, now time.Time) []float64 {
 	points := make([]float64, s.n)

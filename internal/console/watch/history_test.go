@@ -126,3 +126,33 @@ func TestDamagedHistoryStartsAgain(t *testing.T) {
 		t.Fatal("the new file has no series")
 	}
 }
+
+func TestSpanBetween(t *testing.T) {
+	t.Parallel()
+	now := time.Unix(1_700_000_000/3600*3600+5, 0)
+	const day = 24 * time.Hour
+	for _, tt := range []struct {
+		name         string
+		since, until time.Duration // before the full hour
+		step, points int64
+	}{
+		{"the last ten minutes", 10 * time.Minute, 0, 20, 30},
+		{"a moment", time.Minute, time.Minute, 20, minPoints},
+		{"the present moment", 0, 0, 20, minPoints},
+		{"an end in the future", time.Minute, -day, 20, 4},
+		{"an hour of this morning", 5 * time.Hour, 4 * time.Hour, 60, 60},
+		{"an hour of yesterday", day, day - time.Hour, 300, 12},
+		{"a minute of last week", 7 * day, 7*day - time.Minute, 1800, minPoints},
+		{"more than the history has", 1000 * day, -time.Second, 1800, 672},
+	} {
+		hour := now.Truncate(time.Hour)
+		s := SpanBetween(hour.Add(-tt.since), hour.Add(-tt.until), now)
+		if s.Step != tt.step || s.n != tt.points {
+			t.Errorf("%s: %d points of %d s, want %d of %d s", tt.name, s.n, s.Step, tt.points, tt.step)
+		}
+		start := s.Start(now)
+		if again := SpanBetween(start, start.Add(s.Length()), now); again != s {
+			t.Errorf("%s: the period of %+v gives %+v", tt.name, s, again)
+		}
+	}
+}

@@ -253,18 +253,28 @@ function chooseSelected(form, only) {
 
 // Parts with data-live are replaced by their newest version, but only while somebody can see them.
 const idle = () => !document.hidden && !document.querySelector("dialog[open]") && !selected().length && getSelection().isCollapsed
-  && !document.activeElement?.closest("[data-live] form");
+  && !pressed && !inUse(document.activeElement);
+// A control of a form would lose its new value, and without an id also the focus.
+const inUse = e => e?.closest("[data-live] form") && (!e.id || (e.matches("input") && e.value !== e.defaultValue));
+let pressed = false; // a replacement would end a drag in a chart, or swallow a click
+document.addEventListener("pointerdown", event => { pressed = event.button === 0; });
+for (const type of ["pointerup", "pointercancel"]) document.addEventListener(type, () => { pressed = false; });
+let replacing = false; // an element that loses the focus now gets it back
 function replaceLiveParts(html) {
   const next = new DOMParser().parseFromString(html, "text/html");
+  replacing = true;
   for (const old of all("[data-live], #freshness")) {
     const part = next.getElementById(old.id);
     if (!part || part.innerHTML === old.innerHTML) continue;
-    const focused = old.contains(document.activeElement) ? document.activeElement.getAttribute("href") : null;
+    const focused = old.contains(document.activeElement) ? document.activeElement : null;
     const scrolls = all(".scroll", old).map(e => [e.scrollTop, e.scrollLeft]);
     old.replaceWith(part);
     all(".scroll", part).forEach((e, i) => { if (scrolls[i]) [e.scrollTop, e.scrollLeft] = scrolls[i]; });
-    if (focused) part.querySelector(`[href="${CSS.escape(focused)}"]`)?.focus();
+    const name = focused?.id ? "id" : "href", value = focused?.getAttribute(name);
+    if (value) part.querySelector(`[${name}="${CSS.escape(value)}"]`)?.focus({ preventScroll: true });
   }
+  replacing = false;
+  document.dispatchEvent(new Event("replaced"));
 }
 
 // showStale says since when the page has had no answer. cause is "silent", "failed", or "" to remove the notice.
@@ -280,14 +290,15 @@ function showStale(cause) {
 // refresh asks for the page again. A page without live parts asks for the icon, only to learn whether the server answers.
 async function refresh(mayReplace) {
   const live = document.querySelector("[data-live]");
-  const address = live ? here(location.href) : document.querySelector("link[rel=icon]").href;
+  const page = location.href;
+  const address = live ? here(page) : document.querySelector("link[rel=icon]").href;
   const late = setTimeout(showStale, lateAfter, "silent");
   try {
     const response = await fetch(address, { cache: "no-store", signal: AbortSignal.timeout(giveUpAfter) });
     const html = await response.text();
     if (response.redirected && mayReplace()) { location.reload(); return; } // to the login
     if (!response.ok || response.redirected) { showStale("failed"); return; }
-    if (live && mayReplace()) replaceLiveParts(html);
+    if (live && page === location.href && mayReplace()) replaceLiveParts(html);
     answered = new Date();
     showStale("");
   } catch {
@@ -307,31 +318,6 @@ if (staleNotice) {
     waiting = false;
   }, 1000);
 }
-
-// Values of a chart below the pointer.
-document.addEventListener("pointermove", event => {
-  const figure = event.target.closest?.(".chart");
-  for (const mark of all(".tip, .cursor")) if (mark.parentElement !== figure) mark.remove();
-  if (!figure) return;
-  const data = figure.chart ??= JSON.parse(figure.dataset.chart);
-  const plot = figure.querySelector(".plot"), box = plot.getBoundingClientRect();
-  const left = parseFloat(getComputedStyle(plot).paddingLeft), width = box.width - left; // the axis is left of the drawing
-  const count = data.series[0].values.length;
-  const at = Math.min(Math.max(Math.round((event.clientX - box.left - left) / width * (count - 1)), 0), count - 1);
-  const time = new Date(Date.parse(data.start) + at * data.stepSeconds * 1000);
-  const unit = data.unit === "messages" ? "" : (data.unit === "/s" ? "" : " ") + data.unit;
-  const values = data.series.filter(s => s.values[at] !== null).map(s => `${s.name} ${s.values[at].toLocaleString()}${unit}`.trim());
-  let tip = figure.querySelector(".tip"), cursor = figure.querySelector(".cursor");
-  if (!tip) {
-    tip = document.createElement("div"); tip.className = "tip";
-    cursor = document.createElement("div"); cursor.className = "cursor";
-    figure.append(tip, cursor);
-  }
-  tip.textContent = [time.toLocaleString([], { month: "short", day: "numeric", ...clock }), ...values].join(" · ");
-  const x = left + at / (count - 1) * width;
-  cursor.style.left = x + "px";
-  tip.style.left = Math.min(Math.max(x - tip.offsetWidth / 2, 0), box.width - tip.offsetWidth) + "px";
-});
 
 // New messages of a topic.
 let source;
@@ -368,7 +354,7 @@ function startTail(form) {
     const row = rows.tBodies[0].insertRow(0);
     const link = document.createElement("a");
     link.href = own(m.path);
-    link.textContent = new Date(m.stored).toLocaleTimeString([], { ...clock, second: "2-digit" });
+    link.textContent = new Date(m.stored).toLocaleTimeString(document.documentElement.lang, { ...clock, second: "2-digit" });
     row.insertCell().append(link);
     row.insertCell().textContent = [...(m.keys ?? []), m.tag ?? ""].join(" ");
     const body = row.insertCell();

@@ -6,7 +6,7 @@
 /* global all, clock, here, offline, own */
 "use strict";
 
-const storeTime = time => new Date(time).toLocaleString([], {
+const storeTime = time => new Date(time).toLocaleString(document.documentElement.lang, {
   year: "numeric", month: "2-digit", day: "2-digit", ...clock, second: "2-digit",
 });
 

@@ -7,5 +7,5 @@ import "embed"
 
 // Files holds the files of this folder, except the Go code.
 //
-//go:embed *.html *.css *.js *.svg *.txt
+//go:embed *.html *.css *.js *.svg *.txt third_party/uplot/*.css third_party/uplot/*.js third_party/uplot/*.txt
 var Files embed.FS

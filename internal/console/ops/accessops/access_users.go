@@ -75,6 +75,8 @@ var errAccessOff = apierror.Refused(http.StatusConflict, "Access control is off:
 
 type accessQuery struct {
 	Text string `json:"q" doc:"return only users whose name contains this text, ignoring case"`
+	Sort string `json:"sort" enum:"name|role|keys" doc:"column by which the list is sorted; default: by name"`
+	api.Ordering
 }
 
 type accessList struct {
@@ -96,6 +98,11 @@ func ListAccess(ctx context.Context, c *api.Call, in *accessQuery) (*accessList,
 			list.Users = append(list.Users, accessUserOf(&u))
 		}
 	}
+	api.Sort(c, list.Users, in.Sort, in.Ordering,
+		api.LowestFirst("name", func(u accessUser) string { return u.Name }),
+		api.LowestFirst("role", func(u accessUser) string { return u.Role }),
+		api.HighestFirst("keys", func(u accessUser) int { return len(u.Keys) }),
+	)
 	return list, err
 }
 

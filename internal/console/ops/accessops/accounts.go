@@ -25,11 +25,21 @@ type userRow struct {
 	Namespace string `json:"namespace,omitempty" doc:"namespace to which the user is confined, and in which alone the role applies; absent if the user is not confined"`
 }
 
-func ListUsers(_ context.Context, c *api.Call, _ *api.None) (*userList, error) {
+type usersQuery struct {
+	Sort string `json:"sort" enum:"name|role|changed" doc:"column by which the list is sorted; default: by name"`
+	api.Ordering
+}
+
+func ListUsers(_ context.Context, c *api.Call, in *usersQuery) (*userList, error) {
 	list := &userList{Users: []userRow{}}
 	for _, u := range c.Users.All() {
 		list.Users = append(list.Users, userRow{u.Name, u.Role, u.Changed, u.Namespace})
 	}
+	api.Sort(c, list.Users, in.Sort, in.Ordering,
+		api.LowestFirst("name", func(u userRow) string { return u.Name }),
+		api.LowestFirst("role", func(u userRow) account.Role { return u.Role }),
+		api.HighestFirst("changed", func(u userRow) int64 { return u.Changed.UnixMilli() }),
+	)
 	return list, nil
 }
 

@@ -43,7 +43,12 @@ func (a namespaceAmounts) Retention() string {
 	return textvalue.FormatHours(a.RetentionHours)
 }
 
-func ListNamespaces(ctx context.Context, c *api.Call, _ *api.None) (*namespaceList, error) {
+type namespacesQuery struct {
+	Sort string `json:"sort" enum:"name|topics|queues|retention" doc:"column by which the list is sorted; default: by name"`
+	api.Ordering
+}
+
+func ListNamespaces(ctx context.Context, c *api.Call, in *namespacesQuery) (*namespaceList, error) {
 	list := &namespaceList{Namespaces: []namespaceRow{}}
 	all, err := accessadmin.Namespaces(ctx, c.Admin, c.Target, c.Namespace)
 	if errors.Is(err, accessadmin.ErrNoNamespaceLimits) {
@@ -54,6 +59,12 @@ func ListNamespaces(ctx context.Context, c *api.Call, _ *api.None) (*namespaceLi
 		row := namespaceRow{n.Name, namespaceAmounts(n.Used), namespaceAmounts(n.Limits), accessadmin.AboveLimits(n)}
 		list.Namespaces = append(list.Namespaces, row)
 	}
+	api.Sort(c, list.Namespaces, in.Sort, in.Ordering,
+		api.LowestFirst("name", func(n namespaceRow) string { return n.Name }),
+		api.HighestFirst("topics", func(n namespaceRow) int64 { return n.Used.Topics }),
+		api.HighestFirst("queues", func(n namespaceRow) int64 { return n.Used.Queues }),
+		api.HighestFirst("retention", func(n namespaceRow) int64 { return n.Used.RetentionHours }),
+	)
 	return list, err
 }
 

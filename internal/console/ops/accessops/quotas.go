@@ -19,11 +19,23 @@ type quotaList struct {
 	Users  bool          `json:"users" doc:"true if access control is on; quotas of users apply only then"`
 }
 
-func ListQuotas(ctx context.Context, c *api.Call, _ *api.None) (*quotaList, error) {
+type quotasQuery struct {
+	Sort string `json:"sort" enum:"name|messages|bytes|readBytes|connections" doc:"column by which the list is sorted; default: by kind and name"`
+	api.Ordering
+}
+
+func ListQuotas(ctx context.Context, c *api.Call, in *quotasQuery) (*quotaList, error) {
 	listing, err := accessadmin.Quotas(ctx, c.Admin, c.Target)
 	if errors.Is(err, accessadmin.ErrNoQuotas) {
 		c.Warnings, err = append(c.Warnings, c.Say("These brokers have no quotas: they are RocketMQ, or an earlier release.")), nil
 	}
+	api.Sort(c, listing.Quotas, in.Sort, in.Ordering,
+		api.LowestFirst("name", func(q quota.Quota) string { return q.Name }),
+		api.HighestFirst("messages", func(q quota.Quota) int64 { return q.Messages }),
+		api.HighestFirst("bytes", func(q quota.Quota) int64 { return q.Bytes }),
+		api.HighestFirst("readBytes", func(q quota.Quota) int64 { return q.ReadBytes }),
+		api.HighestFirst("connections", func(q quota.Quota) int64 { return q.Connections }),
+	)
 	return &quotaList{append([]quota.Quota{}, listing.Quotas...), listing.Users}, err
 }
 

@@ -136,9 +136,24 @@ func brokerRowOf(c *api.Call, n *clusteradmin.NodeInfo) brokerRow {
 	return row
 }
 
-func ListBrokers(ctx context.Context, c *api.Call, _ *api.None) (*BrokerList, error) {
+type brokersQuery struct {
+	Sort string `json:"sort" enum:"name|in|out|disk|version|uptime" doc:"column by which the list is sorted; default: by name, with the missing brokers last"`
+	api.Ordering
+}
+
+func ListBrokers(ctx context.Context, c *api.Call, in *brokersQuery) (*BrokerList, error) {
+	rows := brokerRows(c)
+	now := time.Now()
+	api.Sort(c, rows, in.Sort, in.Ordering,
+		api.LowestFirst("name", brokerRow.Title),
+		api.HighestFirst("in", func(b brokerRow) float64 { return b.In }),
+		api.HighestFirst("out", func(b brokerRow) float64 { return b.Out }),
+		api.HighestFirst("disk", func(b brokerRow) float64 { return b.Disk }),
+		api.LowestFirst("version", func(b brokerRow) string { return cmp.Or(b.Goddard, b.Version) }),
+		api.HighestFirst("uptime", func(b brokerRow) time.Duration { return now.Sub(cmp.Or(b.Started, now)) }),
+	)
 	servers, err := c.Admin.NameServers(ctx)
-	return &BrokerList{Brokers: brokerRows(c), NameServers: servers}, err
+	return &BrokerList{Brokers: rows, NameServers: servers}, err
 }
 
 type brokerQuery struct {
@@ -211,7 +226,10 @@ func ShowBroker(ctx context.Context, c *api.Call, in *brokerQuery) (*BrokerPage,
 		return nil, err
 	}
 	in.Show = cmp.Or(in.Show, "changed")
-	part := watch.SpanOf(in.Range)
+	part, err := in.Span()
+	if err != nil {
+		return nil, err
+	}
 	p := &BrokerPage{brokerRow: brokerRowOf(c, n), Query: *in, Range: part.Name, Settings: []SettingRow{}, State: []messageops.Property{}, Epochs: []epochRow{}}
 	for _, key := range slices.Sorted(maps.Keys(n.Table)) {
 		if key != protocol.TopicRatesKey && key != usage.Key { // they are shown elsewhere

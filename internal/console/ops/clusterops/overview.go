@@ -54,7 +54,11 @@ type OverviewPage struct {
 }
 
 func Overview(_ context.Context, c *api.Call, in *api.ChartQuery) (*OverviewPage, error) {
-	s, part := c.Snap, watch.SpanOf(in.Range)
+	part, err := in.Span()
+	if err != nil {
+		return nil, err
+	}
+	s := c.Snap
 	p := &OverviewPage{Cluster: s.Cluster, At: s.At, Problems: Problems(c), Range: part.Name, Brokers: brokerRows(c), Behind: []groupops.GroupRow{}, Busiest: []topicops.TopicRow{}}
 	p.GroupsAt = s.GroupsAt
 	p.Risks = risksOfDefaults(c)
@@ -190,18 +194,18 @@ func brokerProblems(c *api.Call) (errs, warnings []api.Problem) {
 		diskWarning, diskError := diskLevels(n)
 		switch {
 		case n.Refused:
-			errs = append(errs, api.Problem{Level: api.LevelError, Text: c.Say("Broker %s at %s refuses the credentials of the console.", naming.NodeTitle(&n.Node), n.Addr), Path: path})
+			errs = append(errs, api.Problem{Level: api.LevelError, Text: c.Say("Broker %s at %s refuses the credentials of the console.", c.Node(naming.NodeTitle(&n.Node)), n.Addr), Path: path})
 		case n.Table == nil && explained(s, n.Name, n.Addr):
 		case n.Table == nil:
-			errs = append(errs, api.Problem{Level: api.LevelError, Text: c.Say("Broker %s at %s does not respond.", naming.NodeTitle(&n.Node), n.Addr), Path: path})
+			errs = append(errs, api.Problem{Level: api.LevelError, Text: c.Say("Broker %s at %s does not respond.", c.Node(naming.NodeTitle(&n.Node)), n.Addr), Path: path})
 		case disk >= diskError:
-			errs = append(errs, api.Problem{Level: api.LevelError, Text: c.Say("The disk of broker %s is %.0f %% full. It will refuse messages.", naming.NodeTitle(&n.Node), 100*disk), Path: path})
+			errs = append(errs, api.Problem{Level: api.LevelError, Text: c.Say("The disk of broker %s is %.0f %% full. It will refuse messages.", c.Node(naming.NodeTitle(&n.Node)), 100*disk), Path: path})
 		case disk >= diskWarning:
-			warnings = append(warnings, api.Problem{Level: api.LevelWarning, Text: c.Say("The disk of broker %s is %.0f %% full.", naming.NodeTitle(&n.Node), 100*disk), Path: path})
+			warnings = append(warnings, api.Problem{Level: api.LevelWarning, Text: c.Say("The disk of broker %s is %.0f %% full.", c.Node(naming.NodeTitle(&n.Node)), 100*disk), Path: path})
 		}
 		warnings = append(warnings, tierProblems(c, n, path)...)
 		if last := s.Refused[n.Addr].Last; time.Since(last) < refusedFor && !explained(s, n.Name, n.Addr) {
-			warnings = append(warnings, api.Problem{Level: api.LevelWarning, Text: c.Say("Broker %s refused messages %s ago: %d since its start.", naming.NodeTitle(&n.Node), c.Since(last), int64(n.Number("putMessageFailedTimes"))), Path: path})
+			warnings = append(warnings, api.Problem{Level: api.LevelWarning, Text: c.Say("Broker %s refused messages %s ago: %d since its start.", c.Node(naming.NodeTitle(&n.Node)), c.Since(last), int64(n.Number("putMessageFailedTimes"))), Path: path})
 		}
 	}
 	return errs, warnings
@@ -215,9 +219,9 @@ func missingBrokerProblems(c *api.Call) (errs, warnings []api.Problem) {
 		switch {
 		case !b.Missing, explained(s, b.Name, b.Address):
 		case slices.Contains(absent, b.Name):
-			errs = append(errs, api.Problem{Level: api.LevelError, Text: c.Say("Broker %s at %s has been missing for %s, and its group has no master that responds.", b.Title(), b.Address, c.Since(b.Seen)), Path: "/brokers"})
+			errs = append(errs, api.Problem{Level: api.LevelError, Text: c.Say("Broker %s at %s has been missing for %s, and its group has no master that responds.", c.Node(b.Title()), b.Address, c.Since(b.Seen)), Path: "/brokers"})
 		default:
-			warnings = append(warnings, api.Problem{Level: api.LevelWarning, Text: c.Say("Broker %s at %s has been missing for %s. Its group still has a master.", b.Title(), b.Address, c.Since(b.Seen)), Path: "/brokers"})
+			warnings = append(warnings, api.Problem{Level: api.LevelWarning, Text: c.Say("Broker %s at %s has been missing for %s. Its group still has a master.", c.Node(b.Title()), b.Address, c.Since(b.Seen)), Path: "/brokers"})
 		}
 	}
 	return errs, warnings
@@ -279,7 +283,11 @@ type historyQuery struct {
 }
 
 func ReadHistory(_ context.Context, c *api.Call, in *historyQuery) (*display.Chart, error) {
-	ch := c.NewChart(in.Series, unitOf(in.Series), watch.SpanOf(in.Range), in.Series, in.Series)
+	part, err := in.Span()
+	if err != nil {
+		return nil, err
+	}
+	ch := c.NewChart(in.Series, unitOf(in.Series), part, in.Series, in.Series)
 	if ch.Empty() && !c.History.Has(c.Snap.Cluster+"/"+in.Series) {
 		return nil, apierror.Missing("there is no series %s of cluster %s", in.Series, c.Snap.Cluster)
 	}

@@ -62,7 +62,13 @@ func (p *ServersPage) HasRacks() bool {
 	return slices.ContainsFunc(p.Servers, func(s ServerRow) bool { return s.Rack != "" })
 }
 
-func ListServers(_ context.Context, c *api.Call, _ *api.None) (*ServersPage, error) {
+// ServersQuery selects the order of the servers.
+type ServersQuery struct {
+	Sort string `json:"sort" enum:"address|rack|brokers|masters" doc:"column by which the servers are sorted; default: as the controllers list them"`
+	api.Ordering
+}
+
+func ListServers(_ context.Context, c *api.Call, in *ServersQuery) (*ServersPage, error) {
 	s := c.Snap.State
 	p := &ServersPage{Known: s != nil, Outage: outage(c), Servers: []ServerRow{}, Groups: []placementRow{}}
 	p.Resources = Resources(c)
@@ -95,6 +101,12 @@ func ListServers(_ context.Context, c *api.Call, _ *api.None) (*ServersPage, err
 		}
 		p.Servers = append(p.Servers, row)
 	}
+	api.Sort(c, p.Servers, in.Sort, in.Ordering,
+		api.LowestFirst("address", func(s ServerRow) string { return s.Address }),
+		api.LowestFirst("rack", func(s ServerRow) string { return s.Rack }),
+		api.HighestFirst("brokers", func(s ServerRow) int { return s.Brokers }),
+		api.HighestFirst("masters", func(s ServerRow) int { return s.Masters }),
+	)
 	return p, nil
 }
 

@@ -40,6 +40,6 @@ func tierProblems(c *api.Call, n *clusteradmin.NodeInfo, path string) []api.Prob
 		return nil
 	}
 	late := c.Since(time.Now().Add(-time.Duration(t.Overdue * float64(time.Second))))
-	text := c.Say("Broker %s is %s late with its uploads to the tiered store. Its disk fills up meanwhile.", naming.NodeTitle(&n.Node), late)
+	text := c.Say("Broker %s is %s late with its uploads to the tiered store. Its disk fills up meanwhile.", c.Node(naming.NodeTitle(&n.Node)), late)
 	return []api.Problem{{Level: api.LevelWarning, Text: strings.TrimSpace(text + " " + t.Fault), Path: path}}
 }

@@ -28,6 +28,8 @@ import (
 
 type deadLetterQuery struct {
 	Text string `json:"q" doc:"return only groups whose name contains all words of this text, ignoring case"`
+	Sort string `json:"sort" enum:"name|notResent|resent|count" doc:"column by which the list is sorted; default: notResent"`
+	api.Ordering
 	api.Paging
 }
 
@@ -58,6 +60,12 @@ func ListDeadLetters(ctx context.Context, c *api.Call, in *deadLetterQuery) (*De
 	slices.SortFunc(list.Groups, func(a, b deadLetterGroup) int {
 		return cmp.Or(cmp.Compare(b.Open, a.Open), cmp.Compare(b.Count, a.Count), cmp.Compare(a.Group, b.Group))
 	})
+	api.Sort(c, list.Groups, cmp.Or(in.Sort, "notResent"), in.Ordering,
+		api.LowestFirst("name", func(g deadLetterGroup) string { return g.Group }),
+		api.HighestFirst("notResent", func(g deadLetterGroup) int64 { return g.Open }),
+		api.HighestFirst("resent", func(g deadLetterGroup) int64 { return g.Resent }),
+		api.HighestFirst("count", func(g deadLetterGroup) int64 { return g.Count }),
+	)
 	list.Groups, list.PageInfo = api.PageOf(list.Groups, in.Page)
 	return list, nil
 }
@@ -98,6 +106,8 @@ type deadLettersQuery struct {
 	api.GroupName
 	letterFilter
 	resentFilter
+	Sort string `json:"sort" enum:"stored|topic|reason" doc:"column by which the list is sorted; default: the newest first"`
+	api.Ordering
 	api.Paging
 }
 
@@ -190,6 +200,12 @@ func ShowDeadLetters(ctx context.Context, c *api.Call, in *deadLettersQuery) (*D
 	}
 	p.Reasons = resend.SortedReasons(counts)
 	p.Patterns = resend.SortedPatterns(counts)
+	api.Sort(c, rows, in.Sort, in.Ordering,
+		api.HighestFirst("stored", func(m deadLetter) int64 { return m.Stored.UnixMilli() }),
+		api.LowestFirst("topic", func(m deadLetter) string { return m.Origin }),
+		api.LowestFirst("reason", func(m deadLetter) string { return m.Reason }),
+	)
+	c.WarnPartlySorted(in.Sort, p.Examined, int64(p.Examined) >= p.Count)
 	rows, p.PageInfo = api.PageOf(rows, in.Page)
 	p.Messages = append(p.Messages, rows...)
 	return p, nil

@@ -25,6 +25,7 @@ import (
 type groupQuery struct {
 	api.GroupName
 	api.ChartQuery
+	groupOrder
 }
 
 // GroupPage shows why a group is behind: where messages wait, who should consume them, and what that member does.
@@ -105,7 +106,10 @@ func ShowGroup(ctx context.Context, c *api.Call, in *groupQuery) (*GroupPage, er
 		return nil, err
 	}
 	_ = c.Partial(err)
-	part := watch.SpanOf(in.Range)
+	part, err := in.Span()
+	if err != nil {
+		return nil, err
+	}
 	p := &GroupPage{Range: part.Name, Reasons: []api.Problem{}, Blocked: []blockedQueue{}, Resets: []*watch.Reset{}, Queues: []groupQueue{}, Consumers: []memberRow{}}
 	p.GroupRow = GroupRow{Name: in.Group, Dead: c.Snap.DeadLetters[in.Group], Open: c.OpenLetters(in.Group), Topics: []string{}}
 	if g := c.Snap.Groups[in.Group]; g != nil {
@@ -157,6 +161,7 @@ func ShowGroup(ctx context.Context, c *api.Call, in *groupQuery) (*GroupPage, er
 	}
 	p.explain(c, causes, p.InFlight != nil || members.Type == protocol.ConsumePop)
 	p.setSides(ctx, c)
+	in.sort(c, p)
 	p.Charts = []display.Chart{
 		c.NewChart("Lag", display.Messages, part, "", watch.SeriesUnread+in.Group),
 		c.NewChart("Consumed messages", display.PerSecond, part, "", watch.SeriesGroup+in.Group),

@@ -24,7 +24,8 @@ import (
 type groupsQuery struct {
 	Text  string `json:"q" doc:"return only groups whose name contains all words of this text, ignoring case"`
 	State string `json:"state" enum:"all|behind|faulty|system" doc:"which groups to return; behind means groups with unread messages, and faulty means stopped, stuck, idle or too slow groups; only system returns system groups; default: all"`
-	Sort  string `json:"sort" enum:"name|lag|rate" doc:"sort by name, by lag (largest first) or by consumption rate (highest first); default: lag"`
+	Sort  string `json:"sort" enum:"name|lag|rate|oldest|members|deadLetters" doc:"column by which the list is sorted; default: lag"`
+	api.Ordering
 	api.Paging
 }
 
@@ -74,23 +75,38 @@ func ListGroups(ctx context.Context, c *api.Call, in *groupsQuery) (*GroupList, 
 			names = append(names, name)
 		}
 	}
-	switch in.Sort {
-	case "lag":
-		slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(s.Groups[b].Lag, s.Groups[a].Lag) })
-	case "rate":
-		slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(s.Groups[b].Rate, s.Groups[a].Rate) })
+	rows := make([]GroupRow, len(names))
+	for i, name := range names {
+		rows[i] = GroupRowOf(c, name)
 	}
+	// Members need a request for each group, so those of all groups are counted only if the order depends on them.
+	byMembers := in.Sort == "members"
+	if byMembers {
+		countMembers(ctx, c, rows)
+	}
+	api.Sort(c, rows, in.Sort, in.Ordering,
+		api.LowestFirst("name", func(g GroupRow) string { return g.Name }),
+		api.HighestFirst("lag", func(g GroupRow) int64 { return g.Lag }),
+		api.HighestFirst("rate", func(g GroupRow) float64 { return g.Rate }),
+		api.HighestFirst("oldest", func(g GroupRow) float64 { return g.Behind }),
+		api.HighestFirst("members", func(g GroupRow) int { return g.Members }),
+		api.HighestFirst("deadLetters", func(g GroupRow) int64 { return g.Open }),
+	)
 	list := &GroupList{Query: *in}
-	names, list.PageInfo = api.PageOf(names, in.Page)
-	list.Groups = make([]GroupRow, len(names))
-	parallel.For(api.MaxParallel, len(names), func(i int) {
-		row := GroupRowOf(c, names[i])
-		if members, err := groupadmin.ReadMembers(ctx, c.Admin, c.Target, row.Name); api.SomeResponded(err) {
-			row.Members = len(members.Clients)
-		}
-		list.Groups[i] = row
-	})
+	list.Groups, list.PageInfo = api.PageOf(rows, in.Page)
+	if !byMembers {
+		countMembers(ctx, c, list.Groups)
+	}
 	return list, nil
+}
+
+// countMembers sets the number of members of each group for which a broker responds.
+func countMembers(ctx context.Context, c *api.Call, rows []GroupRow) {
+	parallel.For(api.MaxParallel, len(rows), func(i int) {
+		if members, err := groupadmin.ReadMembers(ctx, c.Admin, c.Target, rows[i].Name); api.SomeResponded(err) {
+			rows[i].Members = len(members.Clients)
+		}
+	})
 }
 
 type groupInput struct {

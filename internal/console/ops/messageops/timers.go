@@ -24,6 +24,9 @@ type timerQuery struct {
 	Topic string    `json:"topic" doc:"return only messages for this topic; default: all topics"`
 	Since time.Time `json:"since" time:"ahead" doc:"return only messages that are due at or after this time; a duration such as 10m counts forward from now"`
 	Until time.Time `json:"until" time:"ahead" doc:"return only messages that are due before this time; a duration such as 10m counts forward from now"`
+
+	Sort string `json:"sort" enum:"due|topic|keys|stored" doc:"column by which the list is sorted; default: the earliest delivery first"`
+	api.Ordering
 }
 
 type TimerList struct {
@@ -91,6 +94,13 @@ func ListTimers(ctx context.Context, c *api.Call, in *timerQuery) (*TimerList, e
 	for _, t := range timers[:min(len(timers), maxTimers)] {
 		list.Timers = append(list.Timers, timerRow{t.UniqueID, LogPlace(t.Broker.Name, t.PhysicalOffset), t.Topic, t.Keys, time.UnixMilli(t.DeliverAt), time.UnixMilli(t.StoreTimestamp), t.Broker.Name, t.RecallHandle})
 	}
+	api.Sort(c, list.Timers, in.Sort, in.Ordering,
+		api.LowestFirst("due", func(t timerRow) int64 { return t.Due.UnixMilli() }),
+		api.LowestFirst("topic", func(t timerRow) string { return t.Topic }),
+		api.LowestFirst("keys", func(t timerRow) string { return t.Keys }),
+		api.HighestFirst("stored", func(t timerRow) int64 { return t.Stored.UnixMilli() }),
+	)
+	c.WarnPartlySorted(in.Sort, len(list.Timers), len(timers) < maxTimers)
 	return list, nil
 }
 

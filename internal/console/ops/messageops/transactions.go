@@ -18,6 +18,8 @@ import (
 type transactionsQuery struct {
 	Topic string `json:"topic" doc:"return only transactions of this topic; default: all topics"`
 	Group string `json:"group" doc:"return only transactions of this producer group; default: all producer groups"`
+	Sort  string `json:"sort" enum:"began|topic|group|checks|checked" doc:"column by which the list is sorted; default: the oldest first"`
+	api.Ordering
 }
 
 type TransactionList struct {
@@ -81,6 +83,14 @@ func ListTransactions(ctx context.Context, c *api.Call, in *transactionsQuery) (
 			list.Transactions[i].Keys = half.Keys()
 		}
 	})
+	api.Sort(c, list.Transactions, in.Sort, in.Ordering,
+		api.HighestFirst("began", func(t transactionRow) int64 { return t.Began.UnixMilli() }),
+		api.LowestFirst("topic", func(t transactionRow) string { return t.Topic }),
+		api.LowestFirst("group", func(t transactionRow) string { return t.Group }),
+		api.HighestFirst("checks", func(t transactionRow) int32 { return t.Checks }),
+		api.HighestFirst("checked", func(t transactionRow) int64 { return t.Checked.UnixMilli() }),
+	)
+	c.WarnPartlySorted(in.Sort, len(list.Transactions), len(found) < maxTimers)
 	return list, nil
 }
 

@@ -16,6 +16,8 @@ type liteQuery struct {
 	api.TopicName
 	Group  string `json:"group" doc:"consumer group whose unread messages and subscribers are counted; default: the group that is furthest behind"`
 	Prefix string `json:"prefix" doc:"return only lite topics whose name begins with this text"`
+	Sort   string `json:"sort" enum:"name|broker|messages|lag|subscribers|last" doc:"column by which the list is sorted; default: by lag"`
+	api.Ordering
 }
 
 type LitePage struct {
@@ -49,5 +51,14 @@ func ListLiteTopics(ctx context.Context, c *api.Call, in *liteQuery) (*LitePage,
 		}
 		p.Topics = append(p.Topics, row)
 	}
+	api.Sort(c, p.Topics, in.Sort, in.Ordering,
+		api.LowestFirst("name", func(t liteRow) string { return t.Name }),
+		api.LowestFirst("broker", func(t liteRow) string { return t.Broker }),
+		api.HighestFirst("messages", func(t liteRow) int64 { return t.Messages }),
+		api.HighestFirst("lag", func(t liteRow) int64 { return t.Unread }),
+		api.HighestFirst("subscribers", func(t liteRow) int32 { return t.Subscribers }),
+		api.HighestFirst("last", func(t liteRow) int64 { return t.Last.UnixMilli() }),
+	)
+	c.WarnPartlySorted(in.Sort, len(p.Topics), int64(len(p.Topics)) >= total)
 	return p, nil
 }

@@ -15,6 +15,8 @@ import (
 
 type producersQuery struct {
 	Text string `json:"q" doc:"return only producers that have all words of this text in their producer group, client id or address, ignoring case"`
+	Sort string `json:"sort" enum:"group|client|address|version" doc:"column by which the list is sorted; default: by group"`
+	api.Ordering
 	api.Paging
 }
 
@@ -46,6 +48,12 @@ func ListProducers(ctx context.Context, c *api.Call, in *producersQuery) (*Produ
 	all = slices.DeleteFunc(all, func(x groupadmin.Client) bool {
 		return isSystemProducer(x.Group) || !naming.Contains(x.Group+" "+x.ClientID+" "+x.ClientAddr, in.Text)
 	})
+	api.Sort(c, all, in.Sort, in.Ordering,
+		api.LowestFirst("group", func(x groupadmin.Client) string { return x.Group }),
+		api.LowestFirst("client", func(x groupadmin.Client) string { return x.ClientID }),
+		api.LowestFirst("address", func(x groupadmin.Client) string { return x.ClientAddr }),
+		api.LowestFirst("version", func(x groupadmin.Client) string { return x.Language + " " + protocol.VersionName(x.Version) }),
+	)
 	list := &ProducerList{Query: *in, Producers: []ProducerRow{}}
 	all, list.PageInfo = api.PageOf(all, in.Page)
 	for _, x := range all {

@@ -34,7 +34,8 @@ import (
 type topicsQuery struct {
 	Text string `json:"q" doc:"return only topics whose name contains all words of this text, ignoring case"`
 	Kind string `json:"kind" enum:"normal|retry|dead-letter|system" doc:"kind of topics to return; default: normal"`
-	Sort string `json:"sort" enum:"name|rate|groups" doc:"sort by name, by message rate (highest first) or by number of consumer groups (most first); default: name"`
+	Sort string `json:"sort" enum:"name|rate|groups|stored|size|tiered|last|queues" doc:"column by which the list is sorted; default: name"`
+	api.Ordering
 	api.Paging
 }
 
@@ -67,35 +68,79 @@ func ListTopics(ctx context.Context, c *api.Call, in *topicsQuery) (*TopicList, 
 			names = append(names, topic)
 		}
 	}
-	switch in.Sort {
-	case "rate":
-		slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(s.TopicRate[b], s.TopicRate[a]) })
-	case "groups":
-		slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(s.TopicGroups[b], s.TopicGroups[a]) })
+	rows := make([]TopicRow, len(names))
+	for i, name := range names {
+		rows[i] = TopicRow{Name: name, Kind: in.Kind, Groups: s.TopicGroups[name]}
+		rows[i].Rate, rows[i].Rated = s.TopicRate[name]
 	}
+	// The brokers are asked for the contents of all topics only if the order depends on them.
+	byContents := !slices.Contains([]string{"name", "rate", "groups"}, in.Sort)
+	if byContents {
+		addContents(ctx, c, rows)
+	}
+	api.Sort(c, rows, in.Sort, in.Ordering,
+		api.LowestFirst("name", func(t TopicRow) string { return t.Name }),
+		api.HighestFirst("rate", func(t TopicRow) float64 { return t.Rate }),
+		api.HighestFirst("groups", func(t TopicRow) int { return t.Groups }),
+		api.HighestFirst("stored", func(t TopicRow) int64 { return t.Messages }),
+		api.HighestFirst("size", func(t TopicRow) int64 { return t.knownSize().LocalBytes }),
+		api.HighestFirst("tiered", func(t TopicRow) int64 { return t.knownSize().TieredBytes }),
+		api.HighestFirst("last", func(t TopicRow) int64 { return t.Last.UnixMilli() }),
+		api.HighestFirst("queues", func(t TopicRow) int { return t.Queues }),
+	)
 	list := &TopicList{Query: *in}
-	names, list.PageInfo = api.PageOf(names, in.Page)
-	list.Topics = make([]TopicRow, len(names))
-	for i, stored := range topicadmin.Summaries(ctx, c.Admin, c.Target, names) {
-		row := TopicRow{
-			Name:     names[i],
-			Kind:     in.Kind,
-			Groups:   s.TopicGroups[names[i]],
-			Queues:   stored.Queues,
-			Messages: stored.Messages,
-			Last:     stored.Last,
-			Unknown:  stored.Unknown,
-			Size:     stored.Size,
-		}
-		row.Rate, row.Rated = s.TopicRate[names[i]]
-		list.Topics[i] = row
+	list.Topics, list.PageInfo = api.PageOf(rows, in.Page)
+	if !byContents {
+		addContents(ctx, c, list.Topics)
 	}
 	return list, nil
+}
+
+// addContents adds what the brokers store of each topic.
+func addContents(ctx context.Context, c *api.Call, rows []TopicRow) {
+	names := make([]string, len(rows))
+	for i := range rows {
+		names[i] = rows[i].Name
+	}
+	for i, stored := range topicadmin.Summaries(ctx, c.Admin, c.Target, names) {
+		row := &rows[i]
+		row.Queues = stored.Queues
+		row.Messages = stored.Messages
+		row.Last = stored.Last
+		row.Unknown = stored.Unknown
+		row.Size = stored.Size
+	}
+}
+
+// knownSize returns the size of the topic, or zeros if it is unknown.
+func (t TopicRow) knownSize() protocol.TopicSize {
+	if t.Size == nil {
+		return protocol.TopicSize{}
+	}
+	return *t.Size
 }
 
 type topicQuery struct {
 	api.TopicName
 	api.ChartQuery
+	Sort string `json:"sort" enum:"consumers.name|consumers.lag|queues.broker|queues.queue|queues.messages|queues.first|queues.end|queues.last" doc:"list and column by which it is sorted; default: all lists by name"`
+	api.Ordering
+}
+
+// sort sorts the lists of a topic's page.
+func (in *topicQuery) sort(c *api.Call, p *TopicPage) {
+	api.Sort(c, p.Consumers, in.Sort, in.Ordering,
+		api.LowestFirst("consumers.name", func(g topicGroup) string { return g.Name }),
+		api.HighestFirst("consumers.lag", func(g topicGroup) int64 { return g.Lag }),
+	)
+	api.Sort(c, p.QueueRows, in.Sort, in.Ordering,
+		api.LowestFirst("queues.broker", func(q queueRow) string { return q.Broker }),
+		api.LowestFirst("queues.queue", func(q queueRow) int32 { return q.Queue }),
+		api.HighestFirst("queues.messages", queueRow.Count),
+		api.HighestFirst("queues.first", func(q queueRow) int64 { return q.First }),
+		api.HighestFirst("queues.end", func(q queueRow) int64 { return q.End }),
+		api.HighestFirst("queues.last", func(q queueRow) int64 { return q.Last.UnixMilli() }),
+	)
 }
 
 type TopicPage struct {
@@ -175,7 +220,10 @@ func ShowTopic(ctx context.Context, c *api.Call, in *topicQuery) (*TopicPage, er
 	if err = c.Partial(err); err != nil {
 		return nil, err
 	}
-	part := watch.SpanOf(in.Range)
+	part, err := in.Span()
+	if err != nil {
+		return nil, err
+	}
 	p := &TopicPage{Range: part.Name, QueueRows: []queueRow{}, Consumers: []topicGroup{}, Settings: []topicSettings{}}
 	p.Name, p.Kind, p.Queues = in.Topic, c.Snap.KindOf(in.Topic), len(queues)
 	p.Rate, p.Rated = c.Snap.TopicRate[in.Topic]
@@ -229,6 +277,7 @@ func ShowTopic(ctx context.Context, c *api.Call, in *topicQuery) (*TopicPage, er
 	if p.Day, err = storedSince(ctx, c, queues, time.Now().Add(-24*time.Hour)); err != nil {
 		c.Warnings = append(c.Warnings, err.Error())
 	}
+	in.sort(c, p)
 	p.Charts = []display.Chart{c.NewChart("New messages", display.PerSecond, part, "", watch.SeriesTopic+in.Topic)}
 	return p, nil
 }
