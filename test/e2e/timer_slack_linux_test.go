@@ -6,13 +6,10 @@
 package e2e
 
 import (
-	"debug/buildinfo"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
-	"runtime/debug"
-	"slices"
 	"testing"
 )
 
@@ -21,9 +18,6 @@ func TestTimerSlack(t *testing.T) {
 	t.Parallel()
 	if own, _ := os.ReadFile("/proc/self/timerslack_ns"); string(own) != "50000\n" {
 		t.Skip("needs the default timer slack of Linux")
-	}
-	if info, err := buildinfo.ReadFile(goddard(t)); err == nil && slices.Contains(info.Settings, debug.BuildSetting{Key: "CGO_ENABLED", Value: "1"}) {
-		t.Skip("needs CGO_ENABLED=0, as in .ci/run and make e2e")
 	}
 	s := start(t, setup{})
 	threads, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", s.cmd.Process.Pid))

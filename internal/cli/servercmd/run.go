@@ -140,7 +140,7 @@ func (f *serverFlags) run(ctx context.Context, s *settings, r *reloader, out, er
 // tuneTimers configures the timers for a server.
 func tuneTimers(logger *slog.Logger) {
 	if err := node.TuneTimerSlack(); err != nil {
-		logger.Debug("cannot set the timer slack, which saves CPU time; this needs a binary built with CGO_ENABLED=0", "err", err)
+		logger.Debug("cannot set the timer slack, which saves CPU time", "err", err)
 	}
 }
 
