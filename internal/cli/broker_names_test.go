@@ -30,6 +30,12 @@ func TestOnlyBrokerNeedsNoName(t *testing.T) {
 			t.Errorf("%s: %+v, want %q", step[0], got, step[1])
 		}
 	}
+
+	// Users type a bare command to see its help, which must not stop all producers.
+	if got := run(t, c, "", "broker", "drain"); got.code != exitUsage || !strings.Contains(got.err, "broker-a") {
+		t.Errorf("broker drain: %+v", got)
+	}
+	must(t, c, "", "produce", "orders", "hello")
 }
 
 func TestMissingOrWrongBrokerListsTheNames(t *testing.T) {

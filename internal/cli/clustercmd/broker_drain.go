@@ -33,12 +33,16 @@ func NewBrokerDrain() *cobra.Command {
 			"broker can be removed without losing a message.\n\n" +
 			"The broker keeps this state after a restart (brokerPermission=4). --undo ends it. After Ctrl-C, the\n" +
 			"broker stays read-only. Run the command again to continue waiting. Dead letters are not counted: see\n" +
-			"'goddard dlq list'.\n\n" + command.OptionalBroker,
-		Example: "  goddard broker drain\n  goddard broker drain --undo",
+			"'goddard dlq list'.\n\n" +
+			"With --undo, " + command.OptionalBroker,
+		Example: "  goddard broker drain broker-b\n  goddard broker drain broker-b --undo",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name, err := f.Broker(cmd.Context(), args)
 			if err != nil {
 				return err
+			}
+			if !slices.Contains(args, name) && !undo {
+				return command.Usagef("%s is the only broker group, so all sends would fail: give its name to drain it anyway", name)
 			}
 			a, done, err := f.Open()
 			if err != nil {
