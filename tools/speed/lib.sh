@@ -6,15 +6,16 @@ oracle=test/oracle/oracle T=$(mktemp -d) pids=()
 unset {http,https,all,grpc}_proxy {HTTP,HTTPS,ALL}_PROXY # gRPC would use them for loopback, too
 
 stop_servers() {
-  local pid
+  local pid dir
   for pid in "${pids[@]}"; do kill -9 "$pid" && wait "$pid"; done 2>/dev/null
   pids=()
-  [ ! -d "$T/java" ] || "$oracle" kill "$T/java" >/dev/null
-  rm -rf "$T/java" "$T/data"
+  for dir in "$T"/java*; do [ ! -d "$dir" ] || "$oracle" kill "$dir" >/dev/null; done
+  rm -rf "$T"/java* "$T"/data*
 }
 trap 'stop_servers; rm -rf "$T"' EXIT
 fail() { echo "$*" >&2; exit 1; }
 field() { tr ' ' '\n' | sed -n "s/^$1=//p" | head -1; }
+secret() { od -An -N32 -tx1 /dev/urandom | tr -d ' \n'; }
 admin() { "$T/goddard" "$@" -n "$NS" --timeout 30s >"$T/out" 2>&1 || fail "goddard $1 $2: $(tail -1 "$T/out")"; }
 
 CGO_ENABLED=0 go build -trimpath -o "$T/goddard" ./cmd/goddard || exit # as in the packages
@@ -32,4 +33,22 @@ start_java() {
   NS=127.0.0.1:19876 BROKER=127.0.0.1:19886 GRPC=127.0.0.1:28081
   "$oracle" start 5 "$T/java" 19876 "$1" >/dev/null || fail "the Java server did not start"
   SERVER_PIDS=$(cat "$T/java/broker.pid")
+}
+
+# start_cluster starts three servers with three replicas, sync flush, a cluster key and access control, and sets NS and SERVER_PIDS.
+# GODDARD_ACCESS_KEY and GODDARD_SECRET_KEY name the administrator.
+start_cluster() {
+  local n servers=
+  (umask 077; secret >"$T/key")
+  for n in 1 2 3; do
+    "$T/goddard" server --data "$T/data$n" --listen 127.0.12.$n --join 127.0.12.1,127.0.12.2,127.0.12.3 --replicas 3 \
+      --cluster-key-file "$T/key" --auth --set flushDiskType=SYNC_FLUSH --set minInSyncReplicas=3 \
+      --set "initAuthenticationUser={\"username\":\"$GODDARD_ACCESS_KEY\",\"password\":\"$GODDARD_SECRET_KEY\"}" >"$T/log$n" 2>&1 &
+    pids+=($!) servers=$servers,$!
+  done # with minInSyncReplicas=3, a round in which a replica drops out fails instead of looking cheap
+  for n in 1 2 3; do
+    curl -sf --retry 60 --retry-delay 1 --retry-all-errors "http://127.0.12.$n:8080/readyz" >/dev/null ||
+      fail "server $n is not ready: $(tail -1 "$T/log$n")"
+  done
+  NS=127.0.12.1:9876 SERVER_PIDS=${servers#,}
 }
