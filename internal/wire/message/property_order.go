@@ -16,23 +16,33 @@ const propertyBuckets = 128
 // last value is used. Properties for which drop returns true are left out; drop can be nil. With up to 24 properties it
 // does not allocate.
 func AppendInMapOrder(dst, props []byte, drop func(name []byte) bool) []byte {
-	var few [24]placedProperty
-	m := PropertyMap{few[:0]}
+	var few [24]property
+	var places [len(few)]place
+	all := few[:0]
 	EachProperty(props, func(name, value []byte) bool {
-		m.Put(name, value)
+		all = append(all, property{name, value})
 		return true
 	})
-	return m.Append(dst, drop)
+	return appendInOrder(dst, all, mapOrder(places[:0], all), drop)
 }
 
 // PropertyMap holds properties in the order of Java's HashMap. The zero value is empty and ready to use.
-type PropertyMap struct{ placed []placedProperty }
+//
+// The messages of a producer usually have the same names with different values. So a map that is reused computes the
+// order again only if the names differ from those of its last Append.
+type PropertyMap struct {
+	all   []property // holds the arguments of each Put
+	order []place    // is the order for the names
+	names []byte     // holds the names at the last Append, each followed by 0x01
+}
+
+type property struct{ name, value []byte }
 
 // Put sets a property and replaces an earlier value. It ignores properties with an empty name or value, which cannot be
-// encoded. m keeps references to the slices.
+// encoded. The name must not contain 0x01. m keeps references to the slices.
 func (m *PropertyMap) Put(name, value []byte) {
 	if len(name) > 0 && len(value) > 0 {
-		m.placed = place(m.placed, name, value)
+		m.all = append(m.all, property{name, value})
 	}
 }
 
@@ -43,8 +53,76 @@ func (m *PropertyMap) PutText(name, value string) {
 
 // Append appends the encoded properties to dst, without those for which drop returns true. drop can be nil.
 func (m *PropertyMap) Append(dst []byte, drop func(name []byte) bool) []byte {
-	for i := range m.placed {
-		p := &m.placed[i]
+	if !m.hasSameNames() {
+		m.order = mapOrder(m.order[:0], m.all)
+		m.names = m.names[:0]
+		for i := range m.all {
+			m.names = append(m.names, m.all[i].name...)
+			m.names = append(m.names, nameEnd)
+		}
+	}
+	return appendInOrder(dst, m.all, m.order, drop)
+}
+
+// hasSameNames reports whether the properties have the names in m.names.
+func (m *PropertyMap) hasSameNames() bool {
+	rest := m.names
+	for i := range m.all {
+		name := m.all[i].name
+		if len(rest) <= len(name) || rest[len(name)] != nameEnd || !bytes.Equal(rest[:len(name)], name) {
+			return false
+		}
+		rest = rest[len(name)+1:]
+	}
+	return len(rest) == 0
+}
+
+// Reset removes all properties. It keeps memory for a few.
+func (m *PropertyMap) Reset() {
+	const keptNameBytes = 4 << 10
+	if cap(m.all) > 2*manyProperties || cap(m.names) > keptNameBytes {
+		*m = PropertyMap{}
+		return
+	}
+	clear(m.all)
+	m.all = m.all[:0]
+}
+
+// place is a position in Java's HashMap.
+type place struct {
+	property int32 // is the index of the property in its list
+	bucket   uint8
+}
+
+// mapOrder returns the order of a list of properties, in the memory of the empty slice order. A property becomes the last
+// of its bucket, or takes the place of an earlier property with the same name.
+func mapOrder(order []place, all []property) []place {
+	for i := range all {
+		name := all[i].name
+		own := place{int32(i), propertyBucket(name)}
+		at := len(order)
+		for at > 0 && order[at-1].bucket > own.bucket {
+			at--
+		}
+		same := at - 1
+		for same >= 0 && order[same].bucket == own.bucket && !bytes.Equal(all[order[same].property].name, name) {
+			same--
+		}
+		if same >= 0 && order[same].bucket == own.bucket {
+			order[same] = own
+			continue
+		}
+		order = append(order, place{})
+		copy(order[at+1:], order[at:])
+		order[at] = own
+	}
+	return order
+}
+
+// appendInOrder appends the encoded properties to dst, without those for which drop returns true. drop can be nil.
+func appendInOrder(dst []byte, all []property, order []place, drop func(name []byte) bool) []byte {
+	for _, at := range order {
+		p := &all[at.property]
 		if drop != nil && drop(p.name) {
 			continue
 		}
@@ -54,40 +132,6 @@ func (m *PropertyMap) Append(dst []byte, drop func(name []byte) bool) []byte {
 		dst = append(dst, valueEnd)
 	}
 	return dst
-}
-
-// Reset removes all properties. It keeps memory for a few.
-func (m *PropertyMap) Reset() {
-	if cap(m.placed) > 2*manyProperties {
-		m.placed = nil
-		return
-	}
-	clear(m.placed)
-	m.placed = m.placed[:0]
-}
-
-type placedProperty struct {
-	name, value []byte
-	bucket      uint8
-}
-
-// place inserts a property as the last of its bucket, or replaces the value of the property with the same name.
-func place(placed []placedProperty, name, value []byte) []placedProperty {
-	at, bucket := len(placed), propertyBucket(name)
-	for at > 0 && placed[at-1].bucket > bucket {
-		at--
-	}
-	for i := at - 1; i >= 0 && placed[i].bucket == bucket; i-- {
-		if bytes.Equal(placed[i].name, name) {
-			placed[i].value = value
-			return placed
-		}
-	}
-	placed = append(placed, placedProperty{})
-	copy(placed[at+1:], placed[at:])
-	p := &placed[at]
-	p.name, p.value, p.bucket = name, value, bucket
-	return placed
 }
 
 // propertyBucket returns the bucket of a name in Java's HashMap, which mixes the upper half of the hash into the lower half.

@@ -4,6 +4,8 @@
 package message
 
 import (
+	"math/rand/v2"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -55,6 +57,28 @@ func TestAppendInMapOrder(t *testing.T) {
 	})
 	if n != 60 {
 		t.Errorf("%d of 60 properties", n)
+	}
+}
+
+func TestReusedMapDoesNotDependOnEarlierProperties(t *testing.T) {
+	t.Parallel()
+	random := rand.New(rand.NewPCG(1, 0))
+	names := []string{"Aa", "BB", "A", "a", "AaBB", "TAGS"}
+	var m PropertyMap
+	var text []byte // The map must not rely on this memory after Reset.
+	for range 5000 {
+		text = text[:0]
+		for range random.IntN(4) {
+			text = AppendProperty(text, names[random.IntN(len(names))], strconv.Itoa(random.IntN(1000)))
+		}
+		EachProperty(text, func(name, value []byte) bool {
+			m.Put(name, value)
+			return true
+		})
+		if got, want := m.Append(nil, nil), AppendInMapOrder(nil, text, nil); string(got) != string(want) {
+			t.Fatalf("%q became %q, want %q", text, got, want)
+		}
+		m.Reset()
 	}
 }
 
