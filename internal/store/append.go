@@ -55,15 +55,7 @@ type appender struct {
 //
 // The queue offset is final only when w.Appended reports success. If the write fails because the disk is full, the
 // message is not stored, and a later message gets its offset.
-func (a *appender) Append(m *Message, w Waiter) {
-	status, err := a.append(m, w)
-	if err == nil {
-		return
-	}
-	a.rejected.Add(1)
-	w.Appended(&Appended{Status: status, Err: err})
-	w.Flush()
-}
+func (a *appender) Append(m *Message, w Waiter) { a.AppendTogether(unsafe.Slice(m, 1), w) }
 
 // Commit starts writing the appended messages to the log, and may return before they are written. The broker calls it
 // once after it has handled all requests in a connection's read buffer, so that one write stores the messages of many
@@ -80,8 +72,8 @@ func (a *appender) Sync() error { return a.log.SyncTo(a.log.Max()) }
 // The messages are stored next to each other in one file. After a crash, the log may have all of them, only the first
 // few, or none.
 //
-// The waiter w gets one result, which has the offsets of the first message. The NoWait field of the first message
-// applies to all messages.
+// The waiter w gets one result, which has the offsets of the first message. The fields NoWait and Offsets of the
+// first message apply to all messages.
 func (a *appender) AppendTogether(messages []Message, w Waiter) {
 	status, err := a.appendTogether(messages, w)
 	if err == nil {
@@ -96,10 +88,8 @@ func (a *appender) appendTogether(messages []Message, w Waiter) (Status, error) 
 	if reason := a.refusal.current.Load(); reason != nil && !a.refusal.exempts(&messages[0]) {
 		return ServiceNotAvailable, *reason
 	}
-	for i := range messages {
-		if err := a.checkMessage(&messages[i]); err != nil {
-			return MessageIllegal, err
-		}
+	if err := a.checkMessages(messages); err != nil {
+		return MessageIllegal, err
 	}
 	for {
 		status, err := a.tryTogether(messages, w)
@@ -113,15 +103,15 @@ func (a *appender) tryTogether(messages []Message, w Waiter) (Status, error) {
 	b := drafts.Get().(*draftList)
 	defer b.release()
 	addCRC := a.cfg.Load().Recovery.AppendSeal
-	var first *queue
+	var q *queue
 	for i := range messages {
 		m := &messages[i]
-		q, status, err := a.queueOf(m)
-		if err != nil {
-			return status, err
-		}
-		if first == nil {
-			first = q
+		if i == 0 || !sameQueue(m, &messages[i-1]) {
+			var status Status
+			var err error
+			if q, status, err = a.queueOf(m); err != nil {
+				return status, err
+			}
 		}
 		from := len(b.list)
 		if status, err := a.draftAny(b, q, m, addCRC); err != nil {
@@ -131,8 +121,18 @@ func (a *appender) tryTogether(messages []Message, w Waiter) (Status, error) {
 			b.list[from+i].Counter = &q.counter
 		}
 	}
-	return a.log.Append(&first.counter, b.list, w, messages[0].NoWait)
+	first := &messages[0]
+	status, err := a.log.Append(b.list[0].Counter, b.list, w, first.NoWait)
+	if err == nil && first.Offsets != nil {
+		for i := range b.list {
+			*first.Offsets = append(*first.Offsets, b.list[i].Record.PhysicalOffset)
+		}
+	}
+	return status, err
 }
+
+// sameQueue reports whether two messages are for the same queue.
+func sameQueue(a, b *Message) bool { return a.QueueID == b.QueueID && a.Topic == b.Topic }
 
 // queueOf returns the queue for a new message, and creates the queue if it does not exist.
 func (a *appender) queueOf(m *Message) (*queue, Status, error) {
@@ -144,51 +144,6 @@ func (a *appender) queueOf(m *Message) (*queue, Status, error) {
 		return nil, ServiceNotAvailable, err
 	}
 	return q, OK, nil
-}
-
-func (a *appender) append(m *Message, w Waiter) (Status, error) {
-	if reason := a.refusal.current.Load(); reason != nil && !a.refusal.exempts(m) {
-		return ServiceNotAvailable, *reason
-	}
-	if err := a.checkMessage(m); err != nil {
-		return MessageIllegal, err
-	}
-	for {
-		q, status, err := a.queueOf(m)
-		if err != nil {
-			return status, err
-		}
-		status, err = a.appendTo(q, m, w)
-		if !errors.Is(err, commitlog.ErrQueueRemoved) && !errors.Is(err, commitlog.ErrDigits) {
-			return status, err
-		}
-	}
-}
-
-func (a *appender) appendTo(q *queue, m *Message, w Waiter) (Status, error) {
-	cfg := a.cfg.Load()
-	addCRC := cfg.Recovery.AppendSeal
-	if m.Batch || addCRC || cfg.LMQ.Enable {
-		b := drafts.Get().(*draftList)
-		defer b.release()
-		if status, err := a.draftAny(b, q, m, addCRC); err != nil {
-			return status, err
-		}
-		return a.appendDrafts(q, m, b.list, w)
-	}
-	var one [1]commitlog.Draft
-	a.draft(&one[0], q, m, m.Body, m.Properties, m.Flag)
-	return a.appendDrafts(q, m, one[:], w)
-}
-
-func (a *appender) appendDrafts(q *queue, m *Message, drafts []commitlog.Draft, w Waiter) (Status, error) {
-	status, err := a.log.Append(&q.counter, drafts, w, m.NoWait)
-	if err == nil && m.Offsets != nil {
-		for i := range drafts {
-			*m.Offsets = append(*m.Offsets, drafts[i].Record.PhysicalOffset)
-		}
-	}
-	return status, err
 }
 
 // draftAny prepares the log records for any kind of message: a single message, a batch, or a message that also goes to
@@ -213,12 +168,29 @@ func queued(sysFlag int32) bool {
 	return t == 0 || t == message.TransactionCommit
 }
 
-func (a *appender) checkMessage(m *Message) error {
+// checkMessages returns an error if one of the messages cannot be stored.
+func (a *appender) checkMessages(messages []Message) error {
+	maxBody := a.cfg.Load().BodyLimit()
+	for i := range messages {
+		m := &messages[i]
+		if i == 0 || !sameQueue(m, &messages[i-1]) {
+			if err := checkQueueName(m); err != nil {
+				return err
+			}
+		}
+		if err := checkContent(m, maxBody); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkQueueName returns an error if no queue can have the topic and the queue id of a message.
+func checkQueueName(m *Message) error {
 	limit := maxTopic
 	if strings.HasPrefix(m.Topic, retryPrefix) || strings.HasPrefix(m.Topic, deadPrefix) {
 		limit = maxRetryTopic
 	}
-	maxBody := a.cfg.Load().BodyLimit()
 	switch {
 	case len(m.Topic) == 0 || len(m.Topic) > limit:
 		return fmt.Errorf("topic name has %d bytes, it must have 1 to %d", len(m.Topic), limit)
@@ -226,6 +198,13 @@ func (a *appender) checkMessage(m *Message) error {
 		return fmt.Errorf("topic name %q cannot be used as a directory name", m.Topic)
 	case m.QueueID < 0:
 		return fmt.Errorf("queue id is %d, it must not be negative", m.QueueID)
+	}
+	return nil
+}
+
+// checkContent returns an error if the body of a message is too large, or its flags contradict each other.
+func checkContent(m *Message, maxBody int) error {
+	switch {
 	case len(m.Body) > maxBody && !m.Copy:
 		return fmt.Errorf("message body has %d bytes, the limit is %d (maxMessageSize)", len(m.Body), maxBody)
 	case m.SysFlag&message.FlagInnerBatch != 0 && !m.InnerBatch:
