@@ -59,6 +59,7 @@ type dispatcher struct {
 	// consumers, because a later record in the batch wakes the same ones. findSuperseded fills the slice, and reuses
 	// its memory for the next batch.
 	superseded []bool
+	following  []consumequeue.Unit // is the buffer of followingUnits
 }
 
 // dispatch adds each message in entries to its queue, and reports the message to the broker with State.Arrived. The
@@ -68,27 +69,8 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 	lmqs := d.cfg.Load().dispatchesLMQs()
 	p := d.dispatched
 	p.mu.Lock()
-	for i := range entries {
-		e := &entries[i]
-		if !e.Queued {
-			continue
-		}
-		q := e.Counter.Owner.(*queue)
-		r := queueRecord{
-			physicalOffset: e.PhysicalOffset,
-			queueOffset:    e.QueueOffset,
-			size:           int32(len(e.Record)),
-			messages:       e.Messages,
-			tagsCode:       e.TagsCode,
-			storeTime:      e.StoreTimestamp,
-		}
-		if q.HasExt() {
-			p.bits = d.units.addExt(q, &r, e.Properties(), p.bits)
-		}
-		d.putLocked(q, &r)
-		if e.LMQs != nil && lmqs {
-			d.dispatchLMQsLocked(e)
-		}
+	for rest := entries; len(rest) > 0; {
+		rest = rest[d.putRunLocked(rest, lmqs):]
 	}
 	begin := p.end
 	p.end = end
@@ -133,35 +115,95 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 	}
 }
 
+// putRunLocked adds the first of the entries to its queues, together with the next entries if they continue the same
+// queue. It returns the number of entries that it has handled.
+func (d *dispatcher) putRunLocked(entries []commitlog.Entry, lmqs bool) int {
+	e := &entries[0]
+	if !e.Queued {
+		return 1
+	}
+	q := e.Counter.Owner.(*queue)
+	r := queueRecordOfEntry(e)
+	var following []consumequeue.Unit
+	if q.HasExt() {
+		d.dispatched.bits = d.units.addExt(q, &r, e.Properties(), d.dispatched.bits)
+	} else {
+		following = d.followingUnits(q, entries)
+	}
+	added := d.putLocked(q, &r, following...)
+	if e.LMQs != nil && lmqs {
+		d.dispatchLMQsLocked(e)
+	}
+	if !added {
+		return 1
+	}
+	return 1 + len(following)
+}
+
+// maxFollowing limits the result of followingUnits, and so the time for which readers of a queue wait for its lock.
+const maxFollowing = 255
+
+// followingUnits returns the units of the entries after the first one, as long as each is the next record of the log
+// and the next message of q, and is in no other queue. The result is valid until the next call.
+func (d *dispatcher) followingUnits(q *queue, entries []commitlog.Entry) []consumequeue.Unit {
+	d.following = d.following[:0]
+	layout := q.Layout()
+	for i := 1; i < min(len(entries), 1+maxFollowing); i++ {
+		before, e := &entries[i-1], &entries[i]
+		inQueue := e.Queued && e.Counter == before.Counter && before.Messages == 1 && e.QueueOffset == before.QueueOffset+1
+		inLog := len(e.Record) > 0 && e.PhysicalOffset == before.PhysicalOffset+int64(len(before.Record))
+		if !inQueue || !inLog || e.LMQs != nil {
+			break
+		}
+		r := queueRecordOfEntry(e)
+		d.following = append(d.following, r.unit(layout))
+	}
+	return d.following
+}
+
+func queueRecordOfEntry(e *commitlog.Entry) queueRecord {
+	return queueRecord{
+		physicalOffset: e.PhysicalOffset,
+		queueOffset:    e.QueueOffset,
+		size:           int32(len(e.Record)),
+		messages:       e.Messages,
+		tagsCode:       e.TagsCode,
+		storeTime:      e.StoreTimestamp,
+	}
+}
+
 // findSuperseded reports, for each of the entries, whether its message can skip waking the waiting consumers. A message
-// can skip that if the next message of its queue has the same tag, and so wakes the same consumers. For example, if the
-// entries belong to one queue and have the tags A, A, B, the result is true, false, false.
+// can skip that if a later message of its queue has the same tag, and so wakes the same consumers. For example, if the
+// entries belong to one queue and have the tags A, B, A, the result is true, false, false.
 //
 // findSuperseded does not find every unnecessary wake-up. An extra wake-up does no harm.
 func (d *dispatcher) findSuperseded(entries []commitlog.Entry) []bool {
 	d.superseded = slices.Grow(d.superseded[:0], len(entries))[:len(entries)]
-	// Compare each message with the next message of its queue. The loop runs backwards, so it sees the later message
-	// first, and remembers it in nextInQueue. That array is a small hash table, whose key is the queue ID.
-	var nextInQueue [32]*commitlog.Entry
+	// The loop runs backwards, so it sees the later message first, and remembers it in the array later. That array is
+	// a small hash table, whose key consists of the queue ID and the tags code.
+	const slotBits = 7
+	var later [1 << slotBits]*commitlog.Entry
 	for i := len(entries) - 1; i >= 0; i-- {
 		e := &entries[i]
 		if !e.Queued {
 			d.superseded[i] = false
 			continue
 		}
-		slot := uint(e.Counter.Owner.(*queue).name().QueueID) % uint(len(nextInQueue))
-		next := nextInQueue[slot]
+		key := uint64(e.TagsCode)<<16 + uint64(e.Counter.Owner.(*queue).name().QueueID)
+		slot := key * 0x9E3779B97F4A7C15 >> (64 - slotBits) // Fibonacci hashing
+		next := later[slot]
 		// Several queues can share a slot. Each queue has its own Counter, so compare the Counters too.
 		d.superseded[i] = next != nil && next.Counter == e.Counter && next.TagsCode == e.TagsCode
-		nextInQueue[slot] = e
+		later[slot] = e
 	}
 	return d.superseded
 }
 
 // putLocked adds a new record to its queue. If the record would leave too large a gap in the queue, putLocked logs an
-// error instead. The caller holds dispatched.mu.
-func (d *dispatcher) putLocked(q *queue, r *queueRecord) {
-	result, pending := q.put(r)
+// error instead. It reports whether it has added the record, and with it the following units. The caller holds
+// dispatched.mu.
+func (d *dispatcher) putLocked(q *queue, r *queueRecord, following ...consumequeue.Unit) (added bool) {
+	result, pending := q.put(r, following...)
 	// A batch queue accepts a gap of any size. An ordinary queue accepts a gap only if lost messages can explain it.
 	if result == consumequeue.Gap &&
 		(q.Layout() == consumequeue.Batch || q.isPlausibleGap(r.physicalOffset, r.queueOffset)) {
@@ -169,7 +211,7 @@ func (d *dispatcher) putLocked(q *queue, r *queueRecord) {
 		// damaged, offset 8 arrives right after offset 6. Add a placeholder for 7, so that each record has the same
 		// queue offset as at the master.
 		q.fillGap(d.logger, r.queueOffset)
-		result, pending = q.put(r)
+		result, pending = q.put(r, following...)
 	}
 	switch result {
 	case consumequeue.Appended:
@@ -181,6 +223,7 @@ func (d *dispatcher) putLocked(q *queue, r *queueRecord) {
 			"--rebuild' of the stopped store adds it",
 			"topic", q.name().Topic, "queue", q.name().QueueID, "offset", r.queueOffset, "expected_offset", q.End())
 	}
+	return result == consumequeue.Appended
 }
 
 // fillGap adds placeholder entries for lost messages, so that the queue continues at the given queue offset.

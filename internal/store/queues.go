@@ -62,12 +62,12 @@ type queueRecord struct {
 }
 
 // put adds the unit of a record to the end of the queue. See consumequeue.Queue.Put.
-func (q *queue) put(r *queueRecord) (consumequeue.PutResult, int) {
+func (q *queue) put(r *queueRecord, following ...consumequeue.Unit) (consumequeue.PutResult, int) {
 	u := r.unit(q.Layout())
 	if r.ext {
 		return q.PutWithExt(r.queueOffset, u, ExtUnit{StoreTimestamp: r.storeTime, Bits: r.filterBits})
 	}
-	return q.Put(r.queueOffset, u)
+	return q.Put(r.queueOffset, u, following...)
 }
 
 // unit returns the unit of the record in a queue with the given layout.

@@ -248,8 +248,10 @@ func TestSupersededArrivals(t *testing.T) {
 	}{
 		{"T", 0, "A", true},
 		{"T", 1, "A", true},
-		{"T", 0, "A", false}, // The next message of the queue has another tag.
+		{"T", 0, "C", true},  // A later message of the queue has this tag, although the next one has another.
+		{"T", 0, "A", false}, // No later message of the queue has this tag.
 		{"T", 1, "A", false},
+		{"T", 0, "C", false},
 		{"T", 0, "B", false}, // The next message with this queue ID and tag is in another topic.
 		{"U", 0, "B", false},
 	}

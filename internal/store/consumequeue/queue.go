@@ -165,11 +165,17 @@ func (q *Queue) Start() int64 {
 
 // Put adds the unit of the message with queue offset n, if it is the next one. In a batch queue, u.Base must be n. A queue
 // without units may begin at any offset. pending is the number of bytes that are not saved.
-func (q *Queue) Put(n int64, u Unit) (place PutResult, pending int) {
+//
+// The following units belong to the next messages of the queue, and their records must be later in the log. They are
+// added if u is added.
+func (q *Queue) Put(n int64, u Unit, following ...Unit) (place PutResult, pending int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if place = q.placeLocked(n, u); place == Appended {
 		q.appendLocked(n, u)
+		if len(following) > 0 {
+			q.appendLocked(q.next, following...)
+		}
 	}
 	return place, q.pendingLocked()
 }
@@ -197,11 +203,14 @@ func (q *Queue) placeLocked(n int64, u Unit) PutResult {
 	return Appended
 }
 
-// appendLocked adds the unit of a message.
-func (q *Queue) appendLocked(n int64, u Unit) {
-	q.putLocked(u)
-	q.physical = u.end()
-	q.next = n + int64(u.Messages())
+// appendLocked adds the units of consecutive messages, from queue offset n on.
+func (q *Queue) appendLocked(n int64, units ...Unit) {
+	q.putLocked(units...)
+	for i := range units {
+		n += int64(units[i].Messages())
+	}
+	q.physical = units[len(units)-1].end()
+	q.next = n
 }
 
 // pendingLocked returns the number of bytes that are not saved.
@@ -215,23 +224,27 @@ func (q *Queue) pendingLocked() int {
 	return len(q.units) + len(q.ext.buf)
 }
 
-func (q *Queue) putLocked(u Unit) {
-	if size := int(q.set.unitSize); len(q.units)+size > cap(q.units) {
+func (q *Queue) putLocked(units ...Unit) {
+	count := int64(len(units))
+	size := int(q.set.unitSize * count)
+	if len(q.units)+size > cap(q.units) {
 		grown := append(q.set.buffers.get(2*len(q.units)+size), q.units...)
 		if !q.saving {
 			q.set.buffers.put(q.units)
 		}
 		q.units = grown
 	}
-	q.units = q.set.layout.Append(q.units, u)
-	q.set.unsaved.Add(q.set.unitSize)
+	for i := range units {
+		q.units = q.set.layout.Append(q.units, units[i])
+	}
+	q.set.unsaved.Add(int64(size))
 	if q.counted == 0 {
 		q.recountLocked()
 		return
 	}
 	// This has the same result as recountLocked, whose divisions would cost more than the rest of Put.
-	q.counted++
-	q.set.units.Add(1)
+	q.counted += count
+	q.set.units.Add(count)
 }
 
 // Fill adds fillers in place of lost messages, up to but not including offset n. A batch queue needs no fillers, because its

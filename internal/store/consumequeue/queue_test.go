@@ -127,6 +127,25 @@ func TestPutSaveLoad(t *testing.T) {
 	}
 }
 
+func TestFollowingUnitsAreAddedOnlyWithTheFirst(t *testing.T) {
+	t.Parallel()
+	q := newQueue(t, newSet(t, faultfs.NewDisk(), "/queues"))
+	for _, row := range []struct {
+		from int64
+		want PutResult
+		end  int64
+	}{{0, Appended, 3}, {2, Duplicate, 3}, {4, Gap, 3}, {3, Appended, 6}} {
+		n := row.from
+		if got, _ := q.Put(n, unit(n), unit(n+1), unit(n+2)); got != row.want || q.End() != row.end {
+			t.Fatalf("from offset %d: result %d and end %d, want %d and %d", n, got, q.End(), row.want, row.end)
+		}
+	}
+	check(t, q, 0, 6)
+	if got := q.PhysicalEnd(); got != unit(5).end() {
+		t.Errorf("physical end %d", got)
+	}
+}
+
 func TestPlaces(t *testing.T) {
 	t.Parallel()
 	q := newQueue(t, newSet(t, vfs.OS, t.TempDir()))
