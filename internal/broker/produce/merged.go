@@ -5,16 +5,11 @@ package produce
 
 // This file handles merged requests, in which a client combines several independent sends to one topic (see package
 // multisend). Each message is checked and stored as if it had been sent alone, and gets its own result. Some work is
-// shared: the broker checks only once that it is the master and that the topic accepts sends, and it appends the
-// messages for one queue with one call of the store.
+// shared: the broker checks only once that it is the master and that the topic accepts sends, and it appends, counts
+// and answers the messages in runs (merged_runs.go).
 
 import (
-	"cmp"
-	"slices"
-	"sync"
-
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
-	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/multisend"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -63,8 +58,8 @@ func (h *Sender) StartMerged(req *MergedRequest, reply MergedReply) error {
 		return ErrDeclined
 	}
 	s := newSending(h, &single)
+	defer s.done()
 	t, err := h.check(s)
-	s.done()
 	if err != nil {
 		return err
 	}
@@ -73,28 +68,20 @@ func (h *Sender) StartMerged(req *MergedRequest, reply MergedReply) error {
 	}
 
 	results := newMergedResults(len(req.Messages), reply)
-	collector := collectorPool.Get().(*appendCollector)
-	collector.sender = h
+	collector := newCollector(h, results)
 	for i := range req.Messages {
 		m := &req.Messages[i]
-		slot := &results.slots[i]
 		if err := h.admitMerged(req, m); err != nil {
-			slot.refuse(err)
+			results.addRun().refuse(err)
 			continue
 		}
-		single.QueueID = m.QueueID
-		single.SysFlag = m.SysFlag
-		single.Flag = m.Flag
-		single.BornTimestamp = m.BornTimestamp
-		single.Properties = m.Properties
-		single.Body = m.Body
-		declined := h.startSlot(&single, t, slot, collector)
+		s.continueWith(m)
+		declined := h.startPart(s, t, collector)
 		if declined && req.Refund != nil {
 			req.Refund(quotaBytes(m))
 		}
 	}
-	collector.appendAll()
-	collectorPool.Put(collector)
+	collector.finish()
 	results.leave(false)
 	return nil
 }
@@ -117,48 +104,56 @@ func (h *Sender) admitMerged(req *MergedRequest, m *multisend.Message) error {
 // quotaBytes returns the size with which a message counts against quotas.
 func quotaBytes(m *multisend.Message) int { return len(m.Body) + len(m.Properties) }
 
-// startSlot checks one message of a MergedRequest, and starts to store it in the topic t. The result, success or error,
-// is written to the slot.
+// continueWith makes s the state of the next message of its merged request.
+func (s *sending) continueWith(m *multisend.Message) {
+	s.reset()
+	s.req.QueueID = m.QueueID
+	s.req.SysFlag = m.SysFlag
+	s.req.Flag = m.Flag
+	s.req.BornTimestamp = m.BornTimestamp
+	s.req.Properties = m.Properties
+	s.req.Body = m.Body
+}
+
+// startPart checks one message of a MergedRequest, and starts to store it in the topic t. It adds the message to a run,
+// which gets its result, success or error.
 //
-// declined is true if storing the message would block. The result in the slot is then ErrDeclined.
-func (h *Sender) startSlot(
-	req *Request, t *topic.Config, slot *mergedSlot, collector *appendCollector,
-) (declined bool) {
-	s := newSending(h, req)
-	defer s.done()
+// declined is true if storing the message would block. The result is then ErrDeclined.
+func (h *Sender) startPart(s *sending, t *topic.Config, collector *appendCollector) (declined bool) {
+	results := collector.results
 	err := s.checkQueue(t)
 	if err == nil {
 		err = h.build(s, t)
 	}
 	if err != nil {
-		slot.refuse(err)
+		results.addRun().refuse(err)
 		return false
 	}
 	if s.sharesAppend() {
 		// This is an ordinary message. The collector will append it later, together with others.
-		slot.pending.set(s)
 		h.inFlight.Add(1)
-		collector.add(&s.message, slot)
+		collector.add(s)
 		return false
 	}
 	// This message needs special handling, for example because it is delayed. So it is appended now, on its own. Append
 	// the collected messages first, because they come earlier in the request, and the messages of a queue must keep
 	// their order.
 	collector.appendAll()
-	slot.owner.waiting.Add(1)
-	refused, err := h.appendPrepared(s, &slot.pending, slot)
+	run := results.addRun()
+	results.await(run, 1)
+	refused, err := h.appendPrepared(s, &run.pending, run)
 	switch {
 	case err != nil:
 		// The only possible error is ErrWouldBlock: for example, the check for duplicates would have to read from disk.
 		// A merged request must not block, so tell the client to send this message in a separate request.
-		slot.refuse(ErrDeclined)
+		run.refuse(ErrDeclined)
 		declined = true
 	case refused != nil:
-		slot.result = *refused
+		run.result = *refused
 	default:
 		return false
 	}
-	slot.owner.waiting.Add(-1)
+	results.waiting.Add(-1)
 	return declined
 }
 
@@ -173,93 +168,4 @@ func (s *sending) sharesAppend() bool {
 	redirected := m.Topic != s.topic.TopicName
 	return !redirected && !s.cancels() && !s.topic.Dedup.On() && s.sent.lmqs == nil &&
 		message.Transaction(m.SysFlag) == 0
-}
-
-// appendCollector collects the messages of a MergedRequest that have passed their checks. This lets the broker append
-// all messages for the same queue with one call of the store.
-type appendCollector struct {
-	sender     *Sender
-	messages   []store.Message
-	slots      []*mergedSlot // slots[i] gets the result of messages[i]
-	properties []byte        // holds the properties of the messages
-
-	// These buffers are used only by appendAll.
-	order []int
-	run   []store.Message
-}
-
-var collectorPool = sync.Pool{New: func() any { return new(appendCollector) }}
-
-// add saves m for the next call of appendAll. It copies the message and its properties, but not its body. So the body
-// must stay valid until appendAll is called.
-func (a *appendCollector) add(m *store.Message, slot *mergedSlot) {
-	if len(a.messages) > 0 && a.messages[0].NoWait != m.NoWait {
-		a.appendAll() // messages that are appended together must have the same value of NoWait
-	}
-	from := len(a.properties)
-	a.properties = append(a.properties, m.Properties...)
-	a.messages = append(a.messages, *m)
-	a.messages[len(a.messages)-1].Properties = a.properties[from:]
-	a.slots = append(a.slots, slot)
-}
-
-// appendAll appends to the log all messages that have been collected so far. Messages for the same queue keep their
-// order.
-func (a *appendCollector) appendAll() {
-	if len(a.messages) == 0 {
-		return
-	}
-	a.order = a.order[:0]
-	for i := range a.messages {
-		a.order = append(a.order, i)
-	}
-	slices.SortStableFunc(a.order, func(i, j int) int {
-		return cmp.Compare(a.messages[i].QueueID, a.messages[j].QueueID)
-	})
-	for rest := a.order; len(rest) > 0; {
-		n := a.runLength(rest)
-		a.appendRun(rest[:n])
-		rest = rest[n:]
-	}
-	clear(a.messages)
-	clear(a.slots)
-	a.messages = a.messages[:0]
-	a.slots = a.slots[:0]
-	a.properties = a.properties[:0]
-}
-
-// runLength returns how many of the given messages can be appended in one call of the store. That is at least 1. It
-// counts from the first message until the queue changes or the total size gets too large.
-//
-// The indexes refer to a.messages, and are sorted by queue.
-func (a *appendCollector) runLength(indexes []int) int {
-	// Limit one append to 1/16 of a log file. The store never splits an append across files. If the append does not fit
-	// into the current file, the rest of that file is wasted. If it is larger than a whole file, the store refuses it.
-	room := a.sender.d.Settings().Store.LogFileBytes / 16
-	queueID := a.messages[indexes[0]].QueueID
-	for n, i := range indexes {
-		room -= int64(RecordSize(&a.messages[i]))
-		if n > 0 && (room < 0 || a.messages[i].QueueID != queueID) {
-			return n
-		}
-	}
-	return len(indexes)
-}
-
-// appendRun appends the messages with the given indexes in one call of the store. Each message's result is written to
-// its slot in a.slots.
-func (a *appendCollector) appendRun(indexes []int) {
-	// The store notifies only one waiter for the whole call. So link the slots into a list. The first slot is the
-	// waiter, and passes the results on to the others.
-	for n, i := range indexes {
-		a.run = append(a.run, a.messages[i])
-		if n > 0 {
-			a.slots[indexes[n-1]].next = a.slots[i]
-		}
-	}
-	first := a.slots[indexes[0]]
-	first.owner.waiting.Add(1)
-	a.sender.d.Store.AppendTogether(a.run, first)
-	clear(a.run)
-	a.run = a.run[:0]
 }

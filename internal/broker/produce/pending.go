@@ -13,7 +13,7 @@ import (
 )
 
 // Pending is a send that waits for the store. It holds only the data that the response needs. Callers embed a
-// Pending in their store.Waiter, and may reuse it.
+// Pending in their store.Waiter, and may reuse it. A run of a merged request has one Pending for all its sends.
 //
 // Keep this struct small. Each send in flight has a Pending, so their memory adds up. Also, a Pending is usually no
 // longer in the CPU cache when the response is built, so a larger struct would cause more cache misses.
@@ -21,6 +21,7 @@ type Pending struct {
 	sender *Sender
 	cfg    *Settings
 	began  time.Time
+	sends  int32 // is the number of sends that are appended together; a batch is one send
 
 	topic         string // the topic in which the message is stored
 	storedQueueID int32  // the queue in which the message is stored
@@ -54,6 +55,7 @@ func (p *Pending) set(s *sending) {
 	p.sender = s.sender
 	p.cfg = s.cfg
 	p.began = s.req.Arrived
+	p.sends = 1
 	p.oneway = s.req.Oneway
 	p.isSendBack = s.dead || (s.req.ReconsumeTimes > 0 && s.topic.IsRetry())
 	p.topic = s.message.Topic
@@ -74,12 +76,12 @@ func (p *Pending) set(s *sending) {
 func (p *Pending) Finish(a *store.Appended, r *Result) {
 	h := p.sender
 	stored := a.Status.Stored()
-	h.inFlight.Add(-1)
+	h.inFlight.Add(-int64(p.sends))
 	p.many = a.GroupSize >= manyAnswers
 	if p.duplicates == nil || !p.duplicates.allDuplicates {
-		h.count(p.topic, p.storedQueueID, p.messageType, a)
+		h.count(p.topic, p.storedQueueID, p.messageType, int(p.sends), a)
 		if stored {
-			h.d.Stats.PutTook(p.topic, p.queueID, time.Since(p.began))
+			h.d.Stats.PutTook(p.topic, p.queueID, int(p.sends), time.Since(p.began))
 		}
 	}
 	r.Code, r.Remark = h.outcome(a)

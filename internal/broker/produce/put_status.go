@@ -56,24 +56,24 @@ func appendIDs(dst []byte, host netip.AddrPort, a *store.Appended) []byte {
 	if len(a.PhysicalOffsets) == 0 {
 		return message.AppendOffsetID(dst, host, a.PhysicalOffset)
 	}
-	for i, at := range a.PhysicalOffsets {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		dst = message.AppendOffsetID(dst, host, at)
-	}
-	return dst
+	return message.AppendOffsetIDs(dst, host, a.PhysicalOffsets)
 }
 
-// count adds an appended message to the statistics.
-func (h *Sender) count(topic string, queueID int32, t stats.MessageType, a *store.Appended) {
-	h.d.Stats.Sent(a.Status)
-	if a.Status.Stored() {
-		n := max(a.Count, 1)
+// count adds the outcome of an append to the statistics. The append consists of one message or batch, or of several
+// sends with one message each.
+func (h *Sender) count(topic string, queueID int32, t stats.MessageType, sends int, a *store.Appended) {
+	h.d.Stats.Sent(a.Status, sends)
+	if !a.Status.Stored() {
+		return
+	}
+	n := max(a.Count, 1)
+	if sends == 1 {
 		h.d.Stats.Put(topic, t, n, int(a.Bytes))
-		if topic == protocol.TopicSchedule {
-			h.d.Stats.Delay(topic, queueID, n, int(a.Bytes))
-		}
+	} else {
+		h.d.Stats.PutEach(topic, t, a.PhysicalOffsets, a.PhysicalOffset+a.Bytes)
+	}
+	if topic == protocol.TopicSchedule {
+		h.d.Stats.Delay(topic, queueID, n, int(a.Bytes))
 	}
 }
 

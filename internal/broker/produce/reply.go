@@ -59,7 +59,7 @@ type storedReply struct {
 
 func (r *storedReply) Appended(a *store.Appended) {
 	r.sender.inFlight.Add(-1)
-	r.sender.count(r.topic, r.queueID, stats.Normal, a)
+	r.sender.count(r.topic, r.queueID, stats.Normal, 1, a)
 	if a.Status.Stored() {
 		r.header.MessageID, r.header.QueueOffset = appendIDs(nil, r.sender.d.StoreHost, a), a.QueueOffset
 	}

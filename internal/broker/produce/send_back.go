@@ -120,7 +120,7 @@ func (h *Sender) repeatWindow(to redelivery.Target) time.Duration {
 // the retry or dead-letter topic, and the outcome of storing that copy.
 func (h *Sender) answer(m *store.Message, a *store.Appended) (code int32, remark string) {
 	h.inFlight.Add(-1)
-	h.count(m.Topic, m.QueueID, stats.Delay, a)
+	h.count(m.Topic, m.QueueID, stats.Delay, 1, a)
 	// Report success even if no slave is available, because the master has stored the copy. After an error, the client
 	// would send the message to the retry topic itself, and the master would deliver both copies. While the slave is
 	// down, every retry would double the copies: 2, then 4, then 8.

@@ -48,12 +48,18 @@ func newSending(h *Sender, req *Request) *sending {
 	s.sender = h
 	s.cfg = h.d.Settings()
 	s.req = *req
+	s.reset()
+	return s
+}
+
+// reset clears what an earlier message has left in s, and Sender.build does not always overwrite.
+func (s *sending) reset() {
+	s.all.Reset()
 	s.level = 0
 	s.dead = false
 	s.half = false
 	s.due = 0
 	s.handle = s.handle[:0]
-	return s
 }
 
 // done returns s to the pool.

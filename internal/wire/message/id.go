@@ -39,6 +39,21 @@ func AppendOffsetID(dst []byte, host netip.AddrPort, physicalOffset int64) []byt
 	return appendHex(dst, b)
 }
 
+// AppendOffsetIDs appends the offset ids of several messages of one host to dst, separated by commas.
+func AppendOffsetIDs(dst []byte, host netip.AddrPort, physicalOffsets []int64) []byte {
+	var raw [IDLengthV6 / 2]byte
+	var text [IDLengthV6]byte
+	prefix := appendHex(text[:0], appendHost(raw[:0], host))
+	for i, offset := range physicalOffsets {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		dst = append(dst, prefix...)
+		dst = appendHex(dst, binary.BigEndian.AppendUint64(raw[:0], uint64(offset)))
+	}
+	return dst
+}
+
 // ParseOffsetID parses an offset id. Unlike Java it rejects characters that are not hexadecimal.
 func ParseOffsetID(id string) (host netip.AddrPort, physicalOffset int64, err error) {
 	if len(id) != IDLengthV4 && len(id) != IDLengthV6 {

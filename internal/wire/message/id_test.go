@@ -71,6 +71,17 @@ func TestOffsetID(t *testing.T) {
 	}
 }
 
+func TestListOfOffsetIDs(t *testing.T) {
+	t.Parallel()
+	for _, addr := range []string{"10.1.2.3:10911", "[2001:db8::1]:10911"} {
+		host := netip.MustParseAddrPort(addr)
+		want := "x" + message.OffsetID(host, 0) + "," + message.OffsetID(host, 1<<40+0xAB)
+		if got := message.AppendOffsetIDs([]byte("x"), host, []int64{0, 1<<40 + 0xAB}); string(got) != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
 func TestParseOffsetIDErrors(t *testing.T) {
 	t.Parallel()
 	for _, id := range []string{

@@ -17,9 +17,12 @@ type counter struct {
 	minute, hour, day window
 }
 
-func (c *counter) add(n int64) {
-	c.value.Add(n)
-	c.times.Add(1)
+func (c *counter) add(n int64) { c.addMany(n, 1) }
+
+// addMany makes several additions with the given sum.
+func (c *counter) addMany(sum, times int64) {
+	c.value.Add(sum)
+	c.times.Add(times)
 }
 
 // Samples in each window: the first and the last lie a minute, an hour and a day apart.

@@ -18,7 +18,7 @@ type Lifetime struct {
 // Lifetime returns the totals since the broker was opened.
 func (s *Set) Lifetime() *Lifetime { return &s.lifetime }
 
-// Sent counts the outcome of an append for a client.
-func (s *Set) Sent(status store.Status) {
-	s.lifetime.Sends[min(status, store.UnknownError)].Add(1)
+// Sent counts sends of clients whose append had the given outcome.
+func (s *Set) Sent(status store.Status, sends int) {
+	s.lifetime.Sends[min(status, store.UnknownError)].Add(int64(sends))
 }

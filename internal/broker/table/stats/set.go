@@ -6,6 +6,7 @@ package stats
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -160,11 +161,42 @@ func New(o Options) *Set {
 
 // Put counts stored messages of one type.
 func (s *Set) Put(topic string, t MessageType, messages, bytes int) {
+	sizes := s.countPuts(topic, t, 1, int64(messages), int64(bytes))
+	sizes.ObserveMany(SizeBounds, int64(bytes), int64(messages))
+}
+
+// PutEach has the same effect as one call of Put for each of several adjacent records. The records begin at the given
+// physical offsets, and the last one ends at end.
+func (s *Set) PutEach(topic string, t MessageType, offsets []int64, end int64) {
+	n := int64(len(offsets))
+	sizes := s.countPuts(topic, t, n, n, end-offsets[0])
+	bucketOf := func(i int) int {
+		next := end
+		if i+1 < len(offsets) {
+			next = offsets[i+1]
+		}
+		bucket, _ := slices.BinarySearch(SizeBounds, next-offsets[i])
+		return bucket
+	}
+	// Neighbours whose sizes are in the same bucket are observed together.
+	first, bucket := 0, bucketOf(0)
+	for i := 1; i < len(offsets); i++ {
+		if next := bucketOf(i); next != bucket {
+			sizes.ObserveMany(SizeBounds, offsets[i]-offsets[first], int64(i-first))
+			first, bucket = i, next
+		}
+	}
+	sizes.ObserveMany(SizeBounds, end-offsets[first], n-int64(first))
+}
+
+// countPuts adds sends to the counters of their topic and of the broker. It returns the histogram for the sizes of
+// their messages.
+func (s *Set) countPuts(topic string, t MessageType, sends, messages, bytes int64) *histogram.Histogram {
 	p := s.putsOf(topic)
-	p.nums.add(int64(messages))
-	p.size.add(int64(bytes))
-	inUse(&p.sizes[t]).ObserveMany(SizeBounds, int64(bytes), int64(messages))
-	s.put.count(messages, s.o.IsSystem(topic))
+	p.nums.addMany(messages, sends)
+	p.size.addMany(bytes, sends)
+	s.put.count(messages, sends, s.o.IsSystem(topic))
+	return inUse(&p.sizes[t])
 }
 
 func (s *Set) putsOf(topic string) *puts {
@@ -242,7 +274,7 @@ func (s *Set) Get(group, topic string, messages, bytes int) {
 	key := append(append(append(buf[:0], CountedAs(topic)...), '@'), group...)
 	lookUpBytes(s.get.nums, key).add(int64(messages))
 	lookUpBytes(s.get.size, key).add(int64(bytes))
-	s.get.count(messages, s.o.IsSystem(topic))
+	s.get.count(int64(messages), 1, s.o.IsSystem(topic))
 	s.lifetime.Pulled.Add(int64(messages))
 	s.lifetime.PulledInBytes.Add(int64(bytes))
 }
@@ -255,10 +287,10 @@ const (
 	quickFrom  = 1000
 )
 
-// PutTook records the time to store a message in a queue.
-func (s *Set) PutTook(topic string, queue int32, took time.Duration) {
-	ms, times := took.Milliseconds(), int64(1)
-	if ms == 0 && s.put.broker.value.Load() >= quickFrom {
+// PutTook records the time that each of several sends to a queue took.
+func (s *Set) PutTook(topic string, queue int32, sends int, took time.Duration) {
+	ms, times := took.Milliseconds(), int64(sends)
+	if ms == 0 && sends == 1 && s.put.broker.value.Load() >= quickFrom {
 		if rand.Uint32N(quickShare) != 0 {
 			return
 		}
@@ -266,9 +298,7 @@ func (s *Set) PutTook(topic string, queue int32, took time.Duration) {
 	}
 	var buf [512]byte
 	key := append(append(strconv.AppendInt(buf[:0], int64(queue), 10), '@'), topic...)
-	c := lookUpBytes(s.putTook, key)
-	c.value.Add(ms)
-	c.times.Add(times)
+	lookUpBytes(s.putTook, key).addMany(ms*times, times)
 }
 
 // GetTook records the time of a pull that found messages.
@@ -313,10 +343,10 @@ func (s *Set) Delayed(group, from string, queue int32, topic string, messages, b
 	s.Put(topic, Delay, messages, bytes)
 }
 
-func (f *families) count(messages int, system bool) {
-	f.broker.add(int64(messages))
+func (f *families) count(messages, events int64, system bool) {
+	f.broker.addMany(messages, events)
 	if !system {
-		f.withoutSystem.add(int64(messages))
+		f.withoutSystem.addMany(messages, events)
 	}
 }
 

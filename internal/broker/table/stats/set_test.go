@@ -36,8 +36,8 @@ func TestCounters(t *testing.T) {
 	s.Get("G", "T", 2, 50)
 	s.SendBack("G", "T")
 	s.Dead("G", "T")
-	s.PutTook("T", 3, 4*time.Millisecond+999*time.Microsecond)
-	s.PutTook("T", 3, 5*time.Millisecond)
+	s.PutTook("T", 3, 1, 4*time.Millisecond+999*time.Microsecond)
+	s.PutTook("T", 3, 1, 5*time.Millisecond)
 	s.GetTook("G", "T", 3, 12*time.Millisecond)
 	s.GetFromDisk("G", "T", 8, 80)
 	s.Delay("S", 2, 1, 7)
@@ -161,7 +161,7 @@ func TestRemove(t *testing.T) {
 		s.Put(topic, Normal, 1, 1)
 		s.Get("G", topic, 1, 1)
 		s.Get("GG", topic, 1, 1)
-		s.PutTook(topic, 0, 1)
+		s.PutTook(topic, 0, 1, 1)
 		s.GetTook("G", topic, 0, 1)
 		s.GetTook("GG", topic, 0, 1)
 	}
@@ -254,12 +254,12 @@ func TestCountingTakesNoMemory(t *testing.T) {
 	s := newSet()
 	s.Put("T", Normal, 1, 1)
 	s.Get("G", "T", 1, 1)
-	s.PutTook("T", 7, time.Millisecond)
+	s.PutTook("T", 7, 1, time.Millisecond)
 	s.GetTook("G", "T", 7, time.Millisecond)
 	if n := testing.AllocsPerRun(100, func() {
 		s.Put("T", Normal, 1, 1)
 		s.Get("G", "T", 1, 1)
-		s.PutTook("T", 7, time.Millisecond)
+		s.PutTook("T", 7, 1, time.Millisecond)
 		s.GetTook("G", "T", 7, time.Millisecond)
 	}); n != 0 {
 		t.Fatalf("%v allocations", n)
@@ -295,6 +295,35 @@ func TestConcurrentUse(t *testing.T) {
 	}
 }
 
+func TestSendsThatAreCountedTogetherCountLikeSingleOnes(t *testing.T) {
+	t.Parallel()
+	together, singly := newSet(), newSet()
+	var offsets []int64
+	end := int64(5000)
+	for _, size := range []int{100, 1024, 1025, 4096, 100, 5 << 20, 4097} {
+		offsets = append(offsets, end)
+		end += int64(size)
+		singly.Put("T", FIFO, 1, size)
+		singly.PutTook("T", 0, 1, 3*time.Millisecond)
+	}
+	together.PutEach("T", FIFO, offsets, end)
+	together.PutTook("T", 0, len(offsets), 3*time.Millisecond)
+	together.sampleMinute(start)
+	singly.sampleMinute(start)
+	for name, key := range map[string]string{TopicPutNums: "T", TopicPutSize: "T", TopicPutLatency: "0@T", BrokerPutNums: "DefaultCluster"} {
+		got, _ := together.View(name, key)
+		if want, found := singly.View(name, key); got != want || !found {
+			t.Errorf("%s: %+v, want %+v", name, got, want)
+		}
+	}
+	got, want := together.AllPuts()[0].Sizes[FIFO], singly.AllPuts()[0].Sizes[FIFO]
+	for i := range len(SizeBounds) + 1 {
+		if got.Bucket(i) != want.Bucket(i) || got.Sum() != want.Sum() {
+			t.Errorf("bucket %d has %d sizes, want %d; their sum is %d, want %d", i, got.Bucket(i), want.Bucket(i), got.Sum(), want.Sum())
+		}
+	}
+}
+
 // Quick puts are counted by a share of them, slow ones one by one.
 func TestQuickPutsAreCountedRoughly(t *testing.T) {
 	t.Parallel()
@@ -302,10 +331,10 @@ func TestQuickPutsAreCountedRoughly(t *testing.T) {
 	s.Put("T", Normal, quickFrom, 1)
 	const quick, slow = 100_000, 10
 	for range quick {
-		s.PutTook("T", 0, 999*time.Microsecond)
+		s.PutTook("T", 0, 1, 999*time.Microsecond)
 	}
 	for range slow {
-		s.PutTook("T", 0, 7*time.Millisecond)
+		s.PutTook("T", 0, 1, 7*time.Millisecond)
 	}
 	c := lookUp(s.putTook, "0@T")
 	if got := c.value.Load(); got != 7*slow {
@@ -321,6 +350,6 @@ func BenchmarkPut(b *testing.B) {
 	b.ReportAllocs()
 	for range b.N {
 		s.Put("Orders", Normal, 1, 1024)
-		s.PutTook("Orders", 3, time.Millisecond)
+		s.PutTook("Orders", 3, 1, time.Millisecond)
 	}
 }
