@@ -5,7 +5,6 @@ package keyindex
 
 import (
 	"bytes"
-	"runtime"
 
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
@@ -42,78 +41,89 @@ func (x *Index) Collect(run *Run, r *message.Record) {
 // Add adds the keys of a run to the index, and empties the run. It skips records before the last one added. After an
 // error, failed is the physical offset of the first record that was not added completely.
 func (x *Index) Add(run *Run) (failed int64, err error) {
-	hashes, records := run.hashes, run.records
-	*run = Run{hashes[:0], records[:0]}
-	if len(records) == 0 {
+	rest := *run
+	*run = Run{rest.hashes[:0], rest.records[:0]}
+	if len(rest.records) == 0 {
 		return 0, nil
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	var last int64
 	if n := len(x.files); n > 0 {
-		last = x.files[n-1].head.EndPhysical
-		x.files[n-1].prefetchSlots(hashes)
-	}
-	for _, r := range records {
-		own := hashes[:r.keys]
-		hashes = hashes[r.keys:]
-		if r.physical < last {
-			continue
+		for len(rest.records) > 0 && rest.records[0].physical < x.files[n-1].head.EndPhysical {
+			rest.removeKeys(rest.records[0].keys)
 		}
-		for _, hash := range own {
-			if err := x.putLocked(r, hash); err != nil {
-				return r.physical, err
-			}
+	}
+	for len(rest.records) > 0 {
+		if err := x.addPartLocked(&rest); err != nil {
+			return rest.records[0].physical, err
 		}
 	}
 	return 0, nil
 }
 
-// prefetchSlots reads the slots of the hashes into the processor's cache. The slots lie at random places of a large
-// table. In this short loop, the processor waits for many of them at the same time.
-func (f *file) prefetchSlots(hashes []int32) {
-	if f.slotPages == nil {
-		return
+// removeKeys removes the first n keys, which must belong to one record.
+func (r *Run) removeKeys(n int) {
+	r.hashes = r.hashes[n:]
+	r.records[0].keys -= n
+	if r.records[0].keys == 0 {
+		r.records = r.records[1:]
 	}
-	var sum int32
-	for _, hash := range hashes {
-		slot := hash % f.slots
-		if page := f.slotPages[slot/pageSlots]; page != nil {
-			sum += page[slot%pageSlots]
-		}
-	}
-	runtime.KeepAlive(sum)
 }
 
-func (x *Index) putLocked(r keyedRecord, hash int32) error {
+// addPartLocked moves the first keys of a run to the current file. It first does everything that can fail, so after an
+// error it has added no key.
+func (x *Index) addPartLocked(run *Run) error {
 	f, err := x.currentLocked()
 	if err != nil {
 		return err
 	}
-	if slot := hash % f.slots; f.slotPages[slot/pageSlots] == nil {
-		if _, err := x.slotLocked(f, slot); err != nil { // This reads the page of the slot, and repairs it.
+	if len(f.entries) >= writeBytes {
+		if err := f.writeEntries(); err != nil {
 			return err
 		}
 	}
-	return f.put(hash, r.physical, r.storeTime)
+	var memory [runKeys]uint32
+	slots := memory[:min(len(run.hashes), len(memory), int(x.cfg.Entries-f.head.Count))]
+	for i := range slots {
+		slot := uint32(run.hashes[i]) % uint32(f.slots)
+		slots[i] = slot
+		if f.slotPages[slot/pageSlots] != nil {
+			continue
+		}
+		if err := x.loadSlotLocked(f, int32(slot)); err != nil {
+			return err
+		}
+	}
+	f.put(run, slots)
+	return nil
+}
+
+// loadSlotLocked brings the page of a slot of the current file into memory, and repairs it if it is damaged.
+func (x *Index) loadSlotLocked(f *file, slot int32) error {
+	if _, err := x.slotLocked(f, slot); err != nil {
+		return err
+	}
+	_, err := f.slotPage(slot) // In a new table, the page does not exist yet.
+	return err
 }
 
 var indexed = [...]string{message.PropUniqueKey, message.PropKeys, message.PropTags}
 
 // appendHashes appends the hashes of the results of keysOf to dst, in the order of their entries.
 func appendHashes(dst []int32, topic, unique, keys, tags []byte) []int32 {
+	topicHash := message.HashString(topic)
 	if len(unique) > 0 {
-		dst = append(dst, KeyHash(topic, unique, false))
+		dst = append(dst, keyHash(topicHash, unique, false))
 	}
 	for len(keys) > 0 {
 		var key []byte
 		key, keys, _ = bytes.Cut(keys, []byte{' '})
 		if len(key) > 0 {
-			dst = append(dst, KeyHash(topic, key, false))
+			dst = append(dst, keyHash(topicHash, key, false))
 		}
 	}
 	if len(tags) > 0 {
-		dst = append(dst, KeyHash(topic, tags, true))
+		dst = append(dst, keyHash(topicHash, tags, true))
 	}
 	return dst
 }

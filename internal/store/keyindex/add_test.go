@@ -22,8 +22,8 @@ func TestFilesDoNotDependOnTheLengthOfRuns(t *testing.T) {
 		keys := []string{"", "same", fmt.Sprintf("same k%d other", i)}[i%3]
 		records = append(records, record("T", 100*i, 1000+300*i, message.PropKeys, keys))
 	}
-	content := func(length int) (all []byte) {
-		x := openIndex(t, faultfs.NewDisk(), "/index", 10, 50)
+	content := func(length int, entries int32) (all []byte) {
+		x := openIndex(t, faultfs.NewDisk(), "/index", 10, entries)
 		for run := range slices.Chunk(records, length) {
 			if err := addRun(x, run...); err != nil {
 				t.Fatal(err)
@@ -41,10 +41,28 @@ func TestFilesDoNotDependOnTheLengthOfRuns(t *testing.T) {
 		}
 		return all
 	}
-	want := content(1)
-	for _, length := range []int{2, 7, 300} {
-		if !bytes.Equal(content(length), want) {
-			t.Errorf("runs of %d records give other files than single records", length)
+	for _, entries := range []int32{2, 50, 3 * runKeys} {
+		want := content(1, entries)
+		for _, length := range []int{2, 7, 300} {
+			if !bytes.Equal(content(length, entries), want) {
+				t.Errorf("runs of %d records give other files of %d entries than single records", length, entries)
+			}
+		}
+	}
+}
+
+// RocketMQ sets the begin time of a file after it has computed the seconds of the first entry.
+func TestOnlyTheFirstEntryOfAFileCountsFromThePreviousFile(t *testing.T) {
+	t.Parallel()
+	x := openIndex(t, faultfs.NewDisk(), "/index", 10, 4)
+	err := addRun(x, record("T", 1, 1000, message.PropKeys, "a b c"), record("T", 2, 8000, message.PropKeys, "a b"),
+		record("T", 3, 10_000, message.PropKeys, "a"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, want := range []int32{7, 0, 2} {
+		if e, err := x.files[1].entry(int32(i + 1)); err != nil || e.Seconds != want {
+			t.Errorf("entry %d: %+v, %v; want %d seconds", i+1, e, err, want)
 		}
 	}
 }

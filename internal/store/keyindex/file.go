@@ -24,6 +24,9 @@ const (
 	maxCleanPages = 8 // is the longest gap between two dirty pages of one write
 )
 
+// slotPage is a part of the slot table in memory.
+type slotPage [pageSlots]int32
+
 // file is an index file. Entries are added only to the current file.
 type file struct {
 	path  string
@@ -37,11 +40,11 @@ type file struct {
 	unrepairable bool // is true if the file has damage that the index could not repair
 
 	// Only in the current file:
-	durable   int32     // entries below this number existed when the file was opened: see resetSlots
-	slotPages [][]int32 // of the slot table; nil: not read yet
-	newTable  bool      // the pages that are not in slotPages are zero
-	dirty     []uint64  // one bit per page that differs from the disk
-	entries   []byte    // entries from number from on, which are not written yet
+	durable   int32       // entries below this number existed when the file was opened: see resetSlots
+	slotPages []*slotPage // of the slot table; nil: not read yet
+	newTable  bool        // the pages that are not in slotPages are zero
+	dirty     []uint64    // one bit per page that differs from the disk
+	entries   []byte      // entries from number from on, which are not written yet
 	from      int32
 	syncFrom  int32 // is the number of the first entry that was written after the last sync began
 }
@@ -53,7 +56,7 @@ func (f *file) entryAt(n int32) int64 {
 // startWriting prepares the file for new entries. newTable says that its slot table is zero.
 func (f *file) startWriting(newTable bool) {
 	n := (int(f.slots) + pageSlots - 1) / pageSlots
-	f.slotPages, f.dirty = make([][]int32, n), make([]uint64, (n+63)/64)
+	f.slotPages, f.dirty = make([]*slotPage, n), make([]uint64, (n+63)/64)
 	f.newTable, f.durable, f.from = newTable, f.head.Count, f.head.Count
 	f.syncFrom = f.from
 }
@@ -61,35 +64,57 @@ func (f *file) startWriting(newTable bool) {
 // stopWriting releases the memory of a full file, which must have been written completely.
 func (f *file) stopWriting() { f.slotPages, f.dirty, f.entries, f.from = nil, nil, nil, f.head.Count }
 
-// put adds an entry for a key of the message at a physical offset. Seconds are relative to the begin time in the header. For
-// the first entry of a file that is the end time of the previous file, as in RocketMQ.
-func (f *file) put(hash int32, physical, storeTime int64) error {
-	if len(f.entries) >= writeBytes { // before the entry is added, so that after an error it is not there
-		if err := f.writeEntries(); err != nil {
-			return err
+// put removes the first keys from a run, and adds their entries. slots holds the slot of each of these keys, and the
+// pages of the slots must be in memory.
+//
+// Seconds are relative to the begin time in the header. For the first entry of a file that is the end time of the
+// previous file, as in RocketMQ.
+func (f *file) put(run *Run, slots []uint32) {
+	var memory [runKeys]int32
+	before := memory[:len(slots)]
+	f.link(slots, before)
+	at := len(f.entries)
+	f.entries = slices.Grow(f.entries, len(slots)*EntrySize)[:at+len(slots)*EntrySize]
+	unused := f.entries[at:]
+	h := &f.head
+	for len(before) > 0 {
+		r := run.records[0]
+		n := min(r.keys, len(before))
+		seconds := f.seconds(r.storeTime)
+		if h.Count <= 1 {
+			n = 1 // The record's other entries are relative to the new begin time.
+			h.BeginPhysical, h.BeginTime = r.physical, r.storeTime
+		}
+		for i, hash := range run.hashes[:n] {
+			Entry{Hash: hash, Physical: r.physical, Seconds: seconds, Before: before[i]}.encode((*[EntrySize]byte)(unused))
+			unused = unused[EntrySize:]
+		}
+		h.Count += int32(n)
+		h.EndPhysical, h.EndTime = r.physical, r.storeTime
+		before = before[n:]
+		run.removeKeys(n)
+	}
+}
+
+// link makes the slots refer to the next entries, and sets before[i] to the entry to which slots[i] has referred.
+//
+// The slots lie at random places of a large table. The first loop is short and has no branch that depends on their
+// content, so the processor waits for many of them at the same time.
+func (f *file) link(slots []uint32, before []int32) {
+	pages, next := f.slotPages, f.head.Count
+	for i, slot := range slots {
+		newest := &pages[slot/pageSlots][slot%pageSlots]
+		before[i] = *newest
+		*newest = next + int32(i)
+	}
+	firstUses := int32(0)
+	for i, slot := range slots {
+		f.dirty[slot/pageSlots/64] |= 1 << (slot / pageSlots % 64)
+		if before[i] == 0 {
+			firstUses++
 		}
 	}
-	slot := hash % f.slots
-	page, err := f.slotPage(slot)
-	if err != nil {
-		return err
-	}
-	before := page[slot%pageSlots]
-	e := Entry{Hash: hash, Physical: physical, Seconds: f.seconds(storeTime), Before: before}
-	f.entries = e.Append(f.entries)
-	page[slot%pageSlots] = f.head.Count
-	f.dirty[slot/pageSlots/64] |= 1 << (slot / pageSlots % 64)
-
-	h := &f.head
-	if h.Count <= 1 {
-		h.BeginPhysical, h.BeginTime = physical, storeTime
-	}
-	if before == 0 {
-		h.Slots++
-	}
-	h.Count++
-	h.EndPhysical, h.EndTime = physical, storeTime
-	return nil
+	f.head.Slots += firstUses
 }
 
 func (f *file) seconds(storeTime int64) int32 {
@@ -100,10 +125,10 @@ func (f *file) seconds(storeTime int64) int32 {
 }
 
 // slotPage returns the page of the slot table that contains a slot.
-func (f *file) slotPage(slot int32) ([]int32, error) {
+func (f *file) slotPage(slot int32) (*slotPage, error) {
 	i := slot / pageSlots
 	if f.slotPages[i] == nil {
-		page := make([]int32, pageSlots)
+		page := new(slotPage)
 		if !f.newTable {
 			if err := f.readSlotPage(page, i); err != nil {
 				return nil, err
@@ -114,7 +139,7 @@ func (f *file) slotPage(slot int32) ([]int32, error) {
 	return f.slotPages[i], nil
 }
 
-func (f *file) readSlotPage(page []int32, i int32) error {
+func (f *file) readSlotPage(page *slotPage, i int32) error {
 	n := min(f.slots-i*pageSlots, pageSlots)
 	b := make([]byte, n*SlotSize)
 	if _, err := f.slotSums.ReadAt(b, int64(i)*pageSlots*SlotSize); err != nil {
@@ -231,6 +256,9 @@ func (f *file) takeDirtySlots(b []byte) (run []byte, at int64) {
 	b = slices.Grow(b[:0], size)[:size]
 	clear(b)
 	for i := first; i < end; i++ {
+		if f.slotPages[i] == nil {
+			continue // This is an unused page of a new table, in a gap between dirty pages.
+		}
 		page := b[(i-first)*pageSlots*SlotSize:]
 		for j, v := range f.slotPages[i] {
 			binary.BigEndian.PutUint32(page[j*SlotSize:], uint32(v))

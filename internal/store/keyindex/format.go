@@ -69,11 +69,16 @@ type Entry struct {
 
 // Append encodes e.
 func (e Entry) Append(dst []byte) []byte {
-	be := binary.BigEndian
-	dst = be.AppendUint32(dst, uint32(e.Hash))
-	dst = be.AppendUint64(dst, uint64(e.Physical))
-	dst = be.AppendUint32(dst, uint32(e.Seconds))
-	return be.AppendUint32(dst, uint32(e.Before))
+	var b [EntrySize]byte
+	e.encode(&b)
+	return append(dst, b[:]...)
+}
+
+func (e Entry) encode(b *[EntrySize]byte) {
+	binary.BigEndian.PutUint32(b[:], uint32(e.Hash))
+	binary.BigEndian.PutUint64(b[4:], uint64(e.Physical))
+	binary.BigEndian.PutUint32(b[12:], uint32(e.Seconds))
+	binary.BigEndian.PutUint32(b[16:], uint32(e.Before))
 }
 
 // DecodeEntry decodes the entry at the start of b, which must be long enough.

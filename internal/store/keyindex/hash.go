@@ -11,7 +11,12 @@ import (
 
 // KeyHash returns the hash of a key as stored in the index: that of topic#key, or of topic#T#key if the key is a tag.
 func KeyHash(topic, key []byte, tags bool) int32 {
-	h := 31*message.HashString(topic) + '#'
+	return keyHash(message.HashString(topic), key, tags)
+}
+
+// keyHash is KeyHash for a topic whose hash is known.
+func keyHash(topicHash int32, key []byte, tags bool) int32 {
+	h := 31*topicHash + '#'
 	if tags {
 		h = 31*(31*h+'T') + '#'
 	}

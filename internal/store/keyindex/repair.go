@@ -119,7 +119,7 @@ func (x *Index) rebuildSlotsLocked(f *file) error {
 		f.startWriting(false)
 	}
 	for i := range pages {
-		f.slotPages[i] = table[i*pageSlots:][:pageSlots]
+		f.slotPages[i] = (*slotPage)(table[i*pageSlots:])
 		f.dirty[i/64] |= 1 << (i % 64)
 	}
 	x.needsCheckpoint = true // That also makes the new checksums durable.
