@@ -15,10 +15,12 @@ func HashString(s []byte) int32 { return UpdateHash(0, s) }
 // UpdateHash adds s to the hash h: the hash of a+b is UpdateHash(HashString(a), b).
 func UpdateHash(h int32, s []byte) int32 {
 	for i := 0; i < len(s); {
-		if h4, ok := hash4(h, s[i:]); ok { // the usual case
-			h = h4
-			i += 4
-			continue
+		if len(s)-i >= 8 {
+			if w := binary.LittleEndian.Uint64(s[i:]); w&0x8080808080808080 == 0 { // the usual case
+				h = hash8(h, w)
+				i += 8
+				continue
+			}
 		}
 		if c := s[i]; c < utf8.RuneSelf {
 			h = 31*h + int32(c)
@@ -37,16 +39,17 @@ func UpdateHash(h int32, s []byte) int32 {
 	return h
 }
 
-// hash4 adds four ASCII bytes at once, which avoids waiting for the product of each previous byte.
-func hash4(h int32, s []byte) (int32, bool) {
-	if len(s) < 4 {
-		return 0, false
-	}
-	w := binary.LittleEndian.Uint32(s)
-	if w&0x80808080 != 0 {
-		return 0, false
-	}
-	return 31*31*31*31*h + 31*31*31*int32(w&0xFF) + 31*31*int32(w>>8&0xFF) + 31*int32(w>>16&0xFF) + int32(w>>24), true
+// hash8 adds eight ASCII bytes at once, which avoids waiting for the product of each previous byte. The lowest byte of w
+// is the first.
+func hash8(h int32, w uint64) int32 {
+	const (
+		evenBytes = 0x00FF00FF00FF00FF
+		evenPairs = 0x0000FFFF0000FFFF
+		power4    = 31 * 31 * 31 * 31
+	)
+	pairs := 31*(w&evenBytes) + (w>>8)&evenBytes              // holds the hashes of four pairs, in 16 bits each
+	halves := 31*31*(pairs&evenPairs) + (pairs>>16)&evenPairs // holds the hashes of both halves, in 32 bits each
+	return power4*(power4*h+int32(halves)) + int32(halves>>32)
 }
 
 // QueueOfKey returns the index of the queue for a sharding key (RocketMQ: SelectMessageQueueByHash).

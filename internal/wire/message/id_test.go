@@ -5,6 +5,7 @@ package message_test
 
 import (
 	"encoding/json"
+	"math/rand/v2"
 	"net/netip"
 	"os"
 	"strings"
@@ -45,6 +46,24 @@ func TestHashString(t *testing.T) {
 	}
 	if tried < 20 {
 		t.Errorf("only %d rows", tried)
+	}
+}
+
+func TestHashOfRandomText(t *testing.T) {
+	t.Parallel()
+	random := rand.New(rand.NewPCG(1, 0))
+	for range 2000 {
+		text := make([]rune, random.IntN(40))
+		for i := range text {
+			text[i] = []rune{random.Int32N(0x80), 0x7F, 'é', '😀'}[max(random.IntN(40)-36, random.IntN(2))]
+		}
+		var want int32
+		for _, unit := range utf16.Encode(text) {
+			want = 31*want + int32(unit)
+		}
+		if got := message.HashString([]byte(string(text))); got != want {
+			t.Fatalf("%q: %d, want %d", string(text), got, want)
+		}
 	}
 }
 
