@@ -46,3 +46,10 @@ func (s *Store) Damage() (offset int64, ok bool) { return s.losses.lowest() }
 func (s *Store) ReadLog(dst []byte, offset int64, limit int) ([]byte, error) {
 	return s.log.ReadWritten(dst, offset, limit)
 }
+
+// ViewLog is like ReadLog, but returns consecutive parts of the log's memory instead of a copy. There are none if
+// offset is not in memory. The bytes do not change until release is called, which the caller must do once. The store
+// does not wait for that call.
+func (s *Store) ViewLog(offset int64, limit int) (parts [][]byte, release func()) {
+	return s.log.ViewWritten(offset, limit)
+}

@@ -413,7 +413,8 @@ func (l *Log) Cut(off int64) error {
 	l.evicted = min(l.evicted, off)
 	r.cut(off)
 	l.pos = off
-	l.chunk = l.tail.rewind(off)
+	l.tail.rewind(off)
+	l.chunk = nil // New records must not overwrite the removed ones, which a caller of ViewWritten may still use.
 	l.written.Store(off)
 	l.flushed.Store(min(l.flushed.Load(), off))
 	err := l.zeroFrom(off, end)

@@ -31,13 +31,12 @@ func (l *Log) ReadWritten(dst []byte, off int64, limit int) ([]byte, error) {
 	if size <= 0 {
 		return dst, nil
 	}
-	// Continue in the next chunk: a follower that gets a group in two parts syncs twice.
 	n := len(dst)
-	for got := 0; got < size; got = len(dst) - n {
-		if !l.tail.view(off+int64(got), 1, func(b []byte) { dst = append(dst, b[:min(len(b), size-got)]...) }) {
-			break
-		}
+	parts, release := l.ViewWritten(off, size)
+	for _, part := range parts {
+		dst = append(dst, part...)
 	}
+	release()
 	if len(dst) > n {
 		return dst, nil
 	}
@@ -56,6 +55,35 @@ func (l *Log) ReadWritten(dst []byte, off int64, limit int) ([]byte, error) {
 		return dst, fmt.Errorf("read %s: %w", l.files.Path(off), err)
 	}
 	return append(dst, b[off-from:][:size]...), nil
+}
+
+// ViewWritten is like ReadWritten, but returns consecutive parts of the tail instead of a copy. There are none if off
+// is not in the tail.
+//
+// The bytes do not change until release is called, which the caller must do once. The log does not wait for that call.
+// It leaves the chunks that are still in use to the garbage collector, and takes new ones.
+func (l *Log) ViewWritten(off int64, limit int) (parts [][]byte, release func()) {
+	end := min(off+int64(limit), l.written.Load(), l.files.Start(off)+l.cfg.FileSize)
+	var held []*chunk
+	// Continue in the next chunk: a follower that gets a group in two parts syncs twice.
+	for off < end {
+		c, at := l.tail.acquire(off)
+		if c == nil {
+			break
+		}
+		held = append(held, c)
+		to := min(c.readable.Load(), at+end-off)
+		if to <= at { // The log was cut meanwhile.
+			break
+		}
+		parts = append(parts, c.mem[at:to:to])
+		off += to - at
+	}
+	return parts, func() {
+		for _, c := range held {
+			c.release()
+		}
+	}
 }
 
 // AppendCopies appends records of another log, which must be at the same offsets there. data starts at offset, the end of this

@@ -11,7 +11,7 @@ import (
 const maxChunk = 1 << 20
 
 // chunk is a part of the tail: bytes of the log from base on. A record is in one chunk, and a chunk belongs to one file.
-// Bytes below readable do not change until the chunk is reused for another part of the log, or the log is cut.
+// Bytes below readable do not change until the chunk is reused for another part of the log.
 type chunk struct {
 	base     atomic.Int64 // physical offset of the first byte
 	readable atomic.Int64 // bytes that readers may read

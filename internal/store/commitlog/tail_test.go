@@ -40,3 +40,41 @@ func TestTailAfterCut(t *testing.T) {
 		}
 	}
 }
+
+// A follower's socket may stall for minutes. The log must neither wait for it, nor change the bytes that are being sent.
+func TestViewOutlivesTheTail(t *testing.T) {
+	t.Parallel()
+	for _, cut := range []bool{false, true} {
+		l := newLog(t, faultfs.NewDisk(), nil)
+		l.Start(0)
+		l.SetRelease(Release{Wait: true, Keep: true})
+		c := &Counter{}
+		write := func(body string) (end int64) {
+			add(t, l, c, new(answers), "m", draft(body))
+			l.Drain()
+			return l.Max()
+		}
+		first := write("first")
+		end := write("second")
+		parts, release := l.ViewWritten(0, maxChunk)
+		want := bytes.Join(parts, nil)
+		if int64(len(want)) != end {
+			t.Fatalf("the view has %d of %d bytes", len(want), end)
+		}
+		if cut {
+			if err := l.Cut(first); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for l.Max() < 4*l.cfg.TailBytes {
+			l.Confirm(write(strings.Repeat("n", 1000)))
+		}
+		if size := l.Max() - l.TailStart(); size > l.cfg.TailBytes {
+			t.Errorf("cut %v: the tail has grown to %d bytes", cut, size)
+		}
+		if !bytes.Equal(bytes.Join(parts, nil), want) {
+			t.Errorf("cut %v: the bytes of the view have changed", cut)
+		}
+		release()
+	}
+}

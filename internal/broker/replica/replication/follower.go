@@ -28,7 +28,7 @@ import (
 // Copy is the follower's own log, to which it appends the log of its master. The start and the end of an empty log are
 // equal.
 type Copy interface {
-	Source
+	Log
 	// AppendReplicated appends the complete records at the start of data. offset is the position of data, and must be
 	// the end of the log. The method blocks until the records are stored as durably as the settings require, and
 	// returns their size.

@@ -25,13 +25,21 @@ import (
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
-// Source is the log that a master sends.
-type Source interface {
+// Log is the log of a master or of a follower.
+type Log interface {
 	// LogRange returns the physical offsets at which the log starts, and at which its written part ends.
 	LogRange() (begin, end int64)
 	// ReadLog appends up to limit bytes of the log to dst, starting at the given physical offset. It returns only bytes
 	// that are written, and only from one file.
 	ReadLog(dst []byte, offset int64, limit int) ([]byte, error)
+}
+
+// Source is the log that a master sends.
+type Source interface {
+	Log
+	// ViewLog is like ReadLog, but returns consecutive parts of the log's memory instead of a copy. There are none if
+	// offset is not in memory. The bytes do not change until release is called, and the log does not wait for that.
+	ViewLog(offset int64, limit int) (parts [][]byte, release func())
 }
 
 // MasterOptions configures a Master.

@@ -52,6 +52,15 @@ func (l *memoryLog) ReadLog(dst []byte, offset int64, limit int) ([]byte, error)
 	return append(dst, l.data[at:end]...), nil
 }
 
+// ViewLog has the last two files in memory, and returns two parts.
+func (l *memoryLog) ViewLog(offset int64, limit int) (parts [][]byte, release func()) {
+	b, err := l.ReadLog(nil, offset, limit)
+	if _, end := l.LogRange(); err == nil && offset >= end-2*fileSize {
+		parts = [][]byte{b[:len(b)/2], b[len(b)/2:]}
+	}
+	return parts, func() {}
+}
+
 func (l *memoryLog) AppendReplicated(offset int64, data []byte) (size int, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -30,6 +31,10 @@ type follower struct {
 	reported atomic.Int64 // end of the follower's log
 	sent     atomic.Int64 // the log was sent up to here
 	rate     rate
+
+	// Only the sending goroutine uses these buffers.
+	head     []byte // is the start of the frame that is being written
+	fromFile []byte // is the body of that frame, if the log no longer has it in memory
 }
 
 func (f *follower) state() FollowerState {
@@ -182,12 +187,11 @@ func (f *follower) nextHeartbeat() time.Duration {
 
 // send sends the log until the connection fails or ctx ends.
 func (f *follower) send(ctx context.Context) error {
-	frame := make([]byte, f.m.format.header)
 	heartbeat := time.NewTimer(f.m.o.Timing().Heartbeat)
 	defer heartbeat.Stop()
 	for {
 		for {
-			more, err := f.sendPart(&frame)
+			more, err := f.sendPart()
 			if err != nil {
 				return err
 			}
@@ -201,7 +205,7 @@ func (f *follower) send(ctx context.Context) error {
 			return nil
 		case <-f.wake:
 		case <-heartbeat.C:
-			if err := f.write(frame[:f.m.format.header], f.sent.Load()); err != nil {
+			if err := f.write(frameHeader{offset: f.sent.Load()}, nil); err != nil {
 				return err
 			}
 			f.rate.add(0, time.Now())
@@ -210,8 +214,8 @@ func (f *follower) send(ctx context.Context) error {
 	}
 }
 
-// sendPart sends the next part of the log in a frame, whose memory it uses again. It returns false if everything was sent.
-func (f *follower) sendPart(frame *[]byte) (bool, error) {
+// sendPart sends the next part of the log in a frame. It returns false if everything was sent.
+func (f *follower) sendPart() (bool, error) {
 	offset := f.sent.Load()
 	begin, end := f.m.log.LogRange()
 	switch {
@@ -229,37 +233,55 @@ func (f *follower) sendPart(frame *[]byte) (bool, error) {
 		_, epochEnd := g.Epochs().At(offset, end)
 		limit = min(limit, epochEnd-offset)
 	}
-	header := f.m.format.header
-	var err error
-	if *frame, err = f.m.log.ReadLog((*frame)[:header], offset, int(limit)); err != nil {
-		return false, fmt.Errorf("read the log at offset %d: %w", offset, err)
+	body, release := f.m.log.ViewLog(offset, int(limit))
+	defer release()
+	if len(body) == 0 {
+		var err error
+		if f.fromFile, err = f.m.log.ReadLog(f.fromFile[:0], offset, int(limit)); err != nil {
+			return false, fmt.Errorf("read the log at offset %d: %w", offset, err)
+		}
+		body = [][]byte{f.fromFile}
 	}
-	n := len(*frame) - header
+	n := 0
+	for _, part := range body {
+		n += len(part)
+	}
 	f.sent.Store(offset + int64(n)) // before the follower can report it
 	f.rate.add(n, time.Now())
 	if n > budget.SmallBytes {
 		f.memory.Charge(n)
 		defer f.memory.Release(n)
 	}
-	return true, f.write(*frame, offset)
+	return true, f.write(frameHeader{offset: offset, size: n}, body)
 }
 
 // maxSendTime is how long a slow network may need for the largest frame: 17 KiB/s.
 const maxSendTime = time.Minute
 
-// write writes a frame whose body, which begins at offset, is already behind the space for the header.
-func (f *follower) write(frame []byte, offset int64) error {
-	h := frameHeader{offset: offset, size: len(frame) - f.m.format.header}
+// tlsRecordBytes is the most that TLS sends with one system call.
+const tlsRecordBytes = 16 << 10
+
+// write writes a frame whose body consists of the given parts. It adds the state of the group to the header.
+func (f *follower) write(h frameHeader, body [][]byte) error {
 	if g := f.m.o.Group; g != nil {
-		h.epoch, _ = g.Epochs().At(offset, offset)
+		h.epoch, _ = g.Epochs().At(h.offset, h.offset)
 		h.confirmed = g.Readable()
 	}
-	f.m.format.put(frame, &h)
+	f.head = append(f.head[:0], make([]byte, f.m.format.header)...)
+	f.m.format.put(f.head, &h)
+	// Only plain TCP sends several buffers with one system call. With TLS, the header must not travel alone.
+	if _, plain := f.conn.(*net.TCPConn); !plain && len(body) > 0 {
+		n := min(len(body[0]), tlsRecordBytes-len(f.head)%tlsRecordBytes)
+		f.head = append(f.head, body[0][:n]...)
+		body[0] = body[0][n:]
+	}
+	frame := append(net.Buffers{f.head}, body...)
+	frame = slices.DeleteFunc(frame, func(b []byte) bool { return len(b) == 0 })
 	// The deadline is only for a follower that reports, but does not read. A socket may accept nothing until much of its buffer was sent.
 	if err := f.conn.SetWriteDeadline(time.Now().Add(f.m.o.Timing().Idle + maxSendTime)); err != nil {
 		return err
 	}
-	if _, err := f.conn.Write(frame); err != nil {
+	if _, err := frame.WriteTo(f.conn); err != nil {
 		return fmt.Errorf("send the log: %w", err)
 	}
 	return nil

@@ -249,10 +249,10 @@ func (r *Role) LogOpened(st *store.Store) error {
 	return r.mode.logOpened()
 }
 
-// followerLog lets a follower read its own log (Source), and append the records that arrive from the master (Copier).
+// followerLog lets a follower read its own log (Log), and append the records that arrive from the master (Copier).
 // It implements the interface replication.Copy.
 type followerLog struct {
-	replication.Source
+	replication.Log
 	*store.Copier
 }
 
