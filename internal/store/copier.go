@@ -116,6 +116,11 @@ func (c *Copier) appendAgain(from, end int64, damagedOffsets []int64) error {
 	return nil
 }
 
+// Buffer returns size bytes of memory from which AppendReplicated can append the next piece of the master's log without
+// a copy, or nil if size is too large for that. The memory begins with a copy of received, which may be a part of the
+// last result. It belongs to the caller until a later call returns other memory, but appended bytes must not be changed.
+func (c *Copier) Buffer(received []byte, size int) []byte { return c.log.CopyBuffer(received, size) }
+
 // AppendReplicated appends a piece of the master's log to the local log. offset is the physical offset of the piece,
 // and must be the end of the local log (Store.LogEnd). If the local log is empty, offset may also be the beginning of a
 // later log file.

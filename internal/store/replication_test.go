@@ -44,11 +44,14 @@ func tryReplicate(master, follower *Store, limit int) error {
 			}
 			return nil
 		}
+		if buffer := follower.Copier().Buffer(rest, len(rest)); buffer != nil {
+			rest = buffer
+		}
 		n, err := follower.Copier().AppendReplicated(at, rest)
 		if err != nil {
 			return err
 		}
-		rest = append(rest[:0], rest[n:]...)
+		rest = rest[n:]
 		master.Confirm(at + int64(n))
 	}
 }

@@ -211,6 +211,10 @@ func (l *Log) allocateRecordLocked(total int) *chunk {
 	if l.pending == nil {
 		l.pending = l.newGroupLocked()
 	}
+	if l.lent != nil { // The caller of CopyBuffer may still write to that chunk, so it keeps its reference for good.
+		l.lent = nil
+		l.chunk = nil
+	}
 	rest := l.cfg.FileSize - l.pos%l.cfg.FileSize
 	// Each file must end with a blank record, which marks the rest of the file as unused. If the new records would
 	// leave no room for it, end the file now. The new records then go to the next file.
@@ -231,13 +235,19 @@ func (l *Log) allocateRecordLocked(total int) *chunk {
 // After the caller has copied records into the chunk, it must extend the last byte range in l.pending.spans to cover
 // them. The log writes only the ranges in that list.
 func (l *Log) chunkLocked(need int) *chunk {
-	if l.chunk == nil || len(l.chunk.mem)-l.chunk.used < need {
-		l.chunk = l.tail.grow(l.pos, need, l.delivered.Load())
-	}
+	l.chunkWithRoomLocked(need)
 	// Make sure that the last range to be written lies in the returned chunk. A new range starts empty.
 	spans := l.pending.spans
 	if n := len(spans); n == 0 || spans[n-1].chunk != l.chunk {
 		l.pending.spans = append(spans, span{l.chunk, l.chunk.used, l.chunk.used})
+	}
+	return l.chunk
+}
+
+// chunkWithRoomLocked returns the chunk in which the log continues. It begins a new one unless need bytes are free.
+func (l *Log) chunkWithRoomLocked(need int) *chunk {
+	if l.chunk == nil || len(l.chunk.mem)-l.chunk.used < need {
+		l.chunk = l.tail.grow(l.pos, need, l.delivered.Load())
 	}
 	return l.chunk
 }

@@ -85,6 +85,7 @@ type Log struct {
 	mu           vsync.Mutex
 	pos          int64 // is the physical offset of the next record
 	chunk        *chunk
+	lent         *chunk // is the chunk whose free space CopyBuffer has last returned; it has a reference
 	pending      *group
 	spareGroups  []*group
 	pendingBytes int64

@@ -86,6 +86,27 @@ func (l *Log) ViewWritten(off int64, limit int) (parts [][]byte, release func())
 	}
 }
 
+// CopyBuffer returns the memory in the tail to which the next size bytes of the log belong, or nil if no chunk is large
+// enough. A follower receives records there, so that AppendCopies need not copy them. The memory begins with a copy of
+// received, which may be a part of the last result. It belongs to the caller until a later call returns other memory.
+func (l *Log) CopyBuffer(received []byte, size int) []byte {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if size > l.tail.size {
+		return nil
+	}
+	c := l.chunkWithRoomLocked(size)
+	buffer := c.mem[c.used : c.used+size : c.used+size]
+	copy(buffer, received) // Usually the bytes are in place, and this does nothing.
+	// The reference keeps the tail from reusing the chunk while it holds bytes that are not appended yet.
+	c.refs.Add(1)
+	if l.lent != nil {
+		l.lent.release()
+	}
+	l.lent = c
+	return buffer
+}
+
 // AppendCopies appends records of another log, which must be at the same offsets there. data starts at offset, the end of this
 // log, and consists of complete records, also blank ones. entries describe the others, in order; their Record is a part of
 // data. AppendCopies returns when the records are written and as durable as configured. Afterwards they are released like
@@ -201,7 +222,8 @@ func (l *Log) copyGroup(offset int64, data []byte, entries []Entry) (*group, err
 		e.Record = record
 		l.addCopyLocked(&e)
 	}
-	// One long copy into memory that is not in the processor's cache is faster than a copy for each record.
+	// One long copy into memory that is not in the processor's cache is faster than a copy for each record. It does
+	// nothing if the records were received in place (see CopyBuffer).
 	for _, s := range l.pending.spans {
 		copy(s.chunk.mem[s.from:s.to], data[s.chunk.base.Load()+int64(s.from)-offset:])
 	}

@@ -78,3 +78,36 @@ func TestViewOutlivesTheTail(t *testing.T) {
 		release()
 	}
 }
+
+func TestCopyBuffer(t *testing.T) {
+	t.Parallel()
+	master, l := newLog(t, faultfs.NewDisk(), nil), newLog(t, faultfs.NewDisk(), nil)
+	master.Start(0)
+	l.Start(0)
+	add(t, master, &Counter{}, new(answers), "m", draft("copied"))
+	master.Drain()
+	record, err := master.ReadWritten(nil, 0, maxChunk)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const incomplete = "the start of the next record"
+	buffer := l.CopyBuffer(append(record, incomplete...), len(record)+len(incomplete))
+	if err := l.AppendCopies(0, buffer[:len(record)], make([]Entry, 1)); err != nil {
+		t.Fatal(err)
+	}
+	parts, release := l.ViewWritten(0, maxChunk)
+	if len(parts) != 1 || !bytes.Equal(parts[0], record) || &parts[0][0] != &buffer[0] {
+		t.Errorf("the record is not where it was received, or has changed: %q", parts)
+	}
+	release()
+	if l.CopyBuffer(nil, l.tail.size+1) != nil {
+		t.Error("a buffer is larger than a chunk")
+	}
+	// A follower that has not stopped yet must not share memory with the records of the new master.
+	for c := new(Counter); l.Max() < 4*l.cfg.TailBytes; l.Drain() {
+		add(t, l, c, new(answers), "m", draft(strings.Repeat("n", 1000)))
+	}
+	if got := string(buffer[len(record):]); got != incomplete {
+		t.Errorf("the log has written %q to the buffer", got)
+	}
+}

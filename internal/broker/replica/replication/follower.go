@@ -4,7 +4,6 @@
 package replication
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"encoding/binary"
@@ -29,6 +28,10 @@ import (
 // equal.
 type Copy interface {
 	Log
+	// Buffer returns size bytes of the log's memory, from which the next records are appended without a copy, or nil
+	// if size is too large. The memory begins with a copy of received. It is valid until a later call returns other
+	// memory. Bytes that were appended must not be changed.
+	Buffer(received []byte, size int) []byte
 	// AppendReplicated appends the complete records at the start of data. offset is the position of data, and must be
 	// the end of the log. The method blocks until the records are stored as durably as the settings require, and
 	// returns their size.
@@ -234,7 +237,7 @@ func (f *Follower) copyLog(ctx context.Context) (err error) {
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 
 	c := &connection{addr: origin.Addr}
-	r := &receiver{f: f, conn: conn, state: c, in: bufio.NewReaderSize(conn, receiveBytes), format: plainFormat}
+	r := &receiver{f: f, conn: conn, state: c, in: newInput(conn), format: plainFormat}
 	if f.o.Formats != nil {
 		defer f.o.Formats.Follow(origin.Addr, dataformat.Reported(origin.Format))()
 		r.hello.dataFormat = dataformat.Current
@@ -287,19 +290,15 @@ func (f *Follower) copyLog(ctx context.Context) (err error) {
 	}
 }
 
-const (
-	// receiveBytes is the size of the connection's read buffer. All frames in the buffer are written and synced
-	// together.
-	receiveBytes = 1 << 20
-	// appendBytes is the size at which the received records are appended, even if more frames are waiting.
-	appendBytes = 4 << 20
-)
+// appendBytes is the size at which the received records are appended, even if more frames are waiting. Below it, all
+// waiting frames are written and synced together.
+const appendBytes = 4 << 20
 
 // receiver receives the log from one connection.
 type receiver struct {
 	f      *Follower
 	conn   net.Conn
-	in     *bufio.Reader
+	in     *input
 	state  *connection
 	format *format
 	// announce is set if the data format has to be sent before the next report.
@@ -315,6 +314,8 @@ type receiver struct {
 	unused int
 	// records holds the received bytes that are not appended yet. They begin at end.
 	records []byte
+	// large is the memory of records if they do not fit into Copy.Buffer.
+	large []byte
 	// end is the offset at which the follower's log ends.
 	end        int64
 	reported   int64
@@ -490,7 +491,7 @@ func (r *receiver) receive() error {
 		}
 		atEnd = size == 0
 		heartbeat = heartbeat || atEnd
-		if len(r.records) >= appendBytes || (!r.frameBuffered() && !r.frameWaits()) {
+		if len(r.records) >= appendBytes || (!r.in.hasFrame(r.format) && !r.frameWaits()) {
 			break
 		}
 	}
@@ -506,7 +507,7 @@ func (r *receiver) receive() error {
 		return r.refuse(size, err)
 	}
 	r.end += int64(size)
-	r.records = append(r.records[:0], r.records[size:]...)
+	r.records = r.records[size:]
 	if g := r.f.o.Group; g != nil {
 		g.Confirm(min(r.confirmed, r.end))
 	}
@@ -528,7 +529,7 @@ func (r *receiver) receive() error {
 // refuse saves the received bytes that the log has not accepted, so that Run can pass them to CopyDamaged. size is the
 // number of accepted bytes. refuse returns err.
 func (r *receiver) refuse(size int, err error) error {
-	r.f.refused = refusedPart{r.end + int64(size), r.records[size:]}
+	r.f.refused = refusedPart{r.end + int64(size), bytes.Clone(r.records[size:])}
 	return err
 }
 
@@ -565,9 +566,7 @@ func (r *receiver) frame() (int, error) {
 	if h.offset != r.next {
 		return 0, fmt.Errorf("the master sends its log from offset %d on, but %d was expected", h.offset, r.next)
 	}
-	n := len(r.records)
-	r.records = slices.Grow(r.records, h.size)[:n+h.size]
-	if err := r.readBody(r.records[n:]); err != nil {
+	if err := r.readBody(r.extend(h.size)); err != nil {
 		return 0, err
 	}
 	if same := min(len(r.known), h.size); same > 0 {
@@ -581,13 +580,29 @@ func (r *receiver) frame() (int, error) {
 				r.next+int64(same))
 		}
 		r.known = r.known[same:]
-		r.records = append(r.records[:0], r.records[same:]...)
+		r.records = r.records[same:]
 	}
 	r.next += int64(h.size)
 	now := time.Now()
 	r.state.received.Store(now.UnixMilli())
 	r.state.rate.add(h.size, now)
 	return h.size, nil
+}
+
+// extend adds n bytes to the end of records, and returns them. They are in the log's own memory if possible.
+func (r *receiver) extend(n int) []byte {
+	if n == 0 {
+		return nil
+	}
+	size := len(r.records) + n
+	buffer := r.f.o.Log.Buffer(r.records, size)
+	if buffer == nil {
+		r.large = slices.Grow(r.large[:0], size)
+		buffer = r.large[:size]
+		copy(buffer, r.records)
+	}
+	r.records = buffer
+	return buffer[size-n:]
 }
 
 // readBody reads the body of a frame into b. On a slow network, this can take longer than Timing.Idle. So the timeout
@@ -607,7 +622,7 @@ func (r *receiver) readBody(b []byte) error {
 				return err
 			}
 		}
-		n, err := r.in.Read(b)
+		n, err := r.in.readPart(b)
 		b = b[n:]
 		if err != nil && len(b) > 0 {
 			return receiveError(err)
@@ -645,16 +660,6 @@ func receiveError(err error) error {
 		return errors.New("the master has closed the connection")
 	}
 	return fmt.Errorf("receive: %w", err)
-}
-
-// frameBuffered reports whether the next frame can be received without waiting.
-func (r *receiver) frameBuffered() bool {
-	header := r.format.header
-	if r.in.Buffered() < header {
-		return false
-	}
-	b, err := r.in.Peek(header)
-	return err == nil && int64(r.in.Buffered()) >= int64(header)+r.format.bodySize(b)
 }
 
 // slowAppend is the duration from which an append counts as slow. After a slow append, it is worth waiting a

@@ -4,7 +4,6 @@
 package replication
 
 import (
-	"bufio"
 	"bytes"
 	"math"
 	"net"
@@ -37,8 +36,8 @@ func TestImpossibleEpochs(t *testing.T) {
 		frame := make([]byte, epochHeaderSize, epochHeaderSize+1)
 		epochFormat.put(frame, &frameHeader{offset: 100, size: 1, epoch: test.epoch})
 		here, there := net.Pipe()
-		f := NewFollower(FollowerOptions{Timing: timing, Group: &Membership{Epochs: epochs}})
-		r := &receiver{reportedAt: time.Now(), f: f, conn: here, state: &connection{}, in: bufio.NewReader(bytes.NewReader(append(frame, 0))), format: epochFormat, next: 100, master: 3}
+		f := NewFollower(FollowerOptions{Log: &memoryLog{}, Timing: timing, Group: &Membership{Epochs: epochs}})
+		r := &receiver{reportedAt: time.Now(), f: f, conn: here, state: &connection{}, in: newInput(bytes.NewReader(append(frame, 0))), format: epochFormat, next: 100, master: 3}
 		_, err = r.frame()
 		if stored := len(epochs.All()) == 1; (err == nil) != test.accepted || stored != test.accepted {
 			t.Errorf("%s: stored %v, %v", test.situation, epochs.All(), err)

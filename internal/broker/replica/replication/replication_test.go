@@ -33,6 +33,7 @@ type memoryLog struct {
 	begin    int64
 	data     []byte
 	appended func()
+	appends  int // is the number of calls of AppendReplicated
 }
 
 func (l *memoryLog) LogRange() (begin, end int64) {
@@ -61,9 +62,20 @@ func (l *memoryLog) ViewLog(offset int64, limit int) (parts [][]byte, release fu
 	return parts, func() {}
 }
 
+// Buffer has memory for half a file.
+func (l *memoryLog) Buffer(received []byte, size int) []byte {
+	if size > fileSize/2 {
+		return nil
+	}
+	buffer := make([]byte, size)
+	copy(buffer, received)
+	return buffer
+}
+
 func (l *memoryLog) AppendReplicated(offset int64, data []byte) (size int, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.appends++
 	if len(l.data) == 0 {
 		l.begin = offset
 	}

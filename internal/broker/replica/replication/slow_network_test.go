@@ -4,7 +4,6 @@
 package replication
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"log/slog"
@@ -43,7 +42,7 @@ func TestSlowNetwork(t *testing.T) {
 		running.Go(func() { master.serve(ctx, atMaster) })
 
 		f := NewFollower(FollowerOptions{Logger: logger, Log: copied, FileSize: fileSize, Timing: timing})
-		r := &receiver{f: f, conn: atFollower, state: &connection{}, in: bufio.NewReaderSize(slowConn{atFollower}, receiveBytes), format: plainFormat}
+		r := &receiver{f: f, conn: atFollower, state: &connection{}, in: newInput(slowConn{atFollower}), format: plainFormat}
 		err := r.begin(Origin{End: end})
 		for err == nil {
 			err = r.receive()
