@@ -296,7 +296,7 @@ func (c *Copier) copiedEntry(rec *message.Record, record []byte) (commitlog.Entr
 	if rec.SysFlag&message.FlagInnerBatch != 0 {
 		c.queues.setBatched(text(rec.Topic))
 	}
-	q, err := c.getOrRecreateQueue(text(rec.Topic), rec.QueueID, r.queueOffset, rec.PhysicalOffset)
+	q, err := c.queueOf(rec, r.queueOffset)
 	if q == nil || err != nil || (r.messages > 1 && q.Layout() != consumequeue.Batch) {
 		return e, err
 	}
@@ -306,6 +306,18 @@ func (c *Copier) copiedEntry(rec *message.Record, record []byte) (commitlog.Entr
 		e.LMQs, err = c.copiedLMQs(rec)
 	}
 	return e, err
+}
+
+// queueOf is getOrRecreateQueue for the record that follows Copier.entries. Producers send runs of messages to one queue,
+// so that is often the queue of the previous record.
+func (c *Copier) queueOf(rec *message.Record, queueOffset int64) (*queue, error) {
+	if n := len(c.entries); n > 0 && c.entries[n-1].Queued && queueOffset != 0 {
+		q := c.entries[n-1].Counter.Owner.(*queue)
+		if q.name() == (QueueName{text(rec.Topic), rec.QueueID}) {
+			return q, nil
+		}
+	}
+	return c.getOrRecreateQueue(text(rec.Topic), rec.QueueID, queueOffset, rec.PhysicalOffset)
 }
 
 // getOrRecreateQueue returns the local queue for a record that is copied from the master.

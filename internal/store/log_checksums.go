@@ -5,6 +5,7 @@ package store
 
 import (
 	"log/slog"
+	"slices"
 
 	"github.com/goddard-mq/goddard/internal/disk/segment"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
@@ -87,8 +88,15 @@ func hasLastRecord(log *commitlog.Log, j *JavaCheckpoint) bool {
 
 // stored adds the checksums of a group of records. It implements commitlog.Config.Stored.
 func (c *logChecksums) stored(entries []commitlog.Entry) {
-	for i := range entries {
-		c.add(entries[i].PhysicalOffset, commitlog.FieldChecksum(entries[i].Record))
+	var space [64]recordsum.Sum
+	for some := range slices.Chunk(entries, len(space)) {
+		sums := space[:0]
+		for i := range some {
+			if sum := commitlog.FieldChecksum(some[i].Record); sum != 0 {
+				sums = append(sums, recordsum.Sum{Offset: some[i].PhysicalOffset, Value: sum})
+			}
+		}
+		c.SetAll(sums)
 	}
 	if c.saveAtOnce {
 		c.report(c.Save())

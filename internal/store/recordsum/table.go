@@ -90,8 +90,28 @@ func Remove(fsys vfs.FS, dir string) error {
 
 // Set sets the checksum of the record at a physical offset. A checksum of 0 cannot be stored. Set may read one page
 // and write another. If that fails, checksums stay unknown, and the next Save returns the error.
-func (t *Table) Set(offset int64, sum uint32) {
-	number, slot := locate(offset)
+func (t *Table) Set(offset int64, sum uint32) { t.SetAll([]Sum{{offset, sum}}) }
+
+// Sum is the checksum of the record at a physical offset.
+type Sum struct {
+	Offset int64
+	Value  uint32
+}
+
+// SetAll is like Set for several records. Consecutive ones share the work for their page.
+func (t *Table) SetAll(sums []Sum) {
+	for len(sums) > 0 {
+		number, _ := locate(sums[0].Offset)
+		n := 1
+		for n < len(sums) && sums[n].Offset/pageSpan == number {
+			n++
+		}
+		t.setInPage(number, sums[:n])
+		sums = sums[n:]
+	}
+}
+
+func (t *Table) setInPage(number int64, sums []Sum) {
 	f := &t.frames[number%frames]
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -99,7 +119,10 @@ func (t *Table) Set(offset int64, sum uint32) {
 		t.failed(err)
 		return
 	}
-	f.page.set(slot, sum)
+	for _, sum := range sums {
+		_, slot := locate(sum.Offset)
+		f.page.set(slot, sum.Value)
+	}
 	f.changed = true
 	if !f.listed {
 		f.listed = true

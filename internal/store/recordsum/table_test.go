@@ -150,3 +150,16 @@ func TestPagesThatLeaveTheMemoryAreSaved(t *testing.T) {
 		}
 	}
 }
+
+func TestSetAllCrossesPagesAndFiles(t *testing.T) {
+	t.Parallel()
+	disk := faultfs.NewDisk()
+	var sums []Sum
+	for offset := int64(0); offset < logEnd; offset += recordSize {
+		sums = append(sums, Sum{offset, sumOf(offset)})
+	}
+	table := open(t, disk)
+	table.SetAll(sums)
+	must(t, table.Save())
+	check(t, open(t, disk), 0, logEnd)
+}
