@@ -102,6 +102,7 @@ func (s *Store) assembleWriters() {
 		checkpoints: s.checkpoints,
 		deleter:     s.deleter,
 		checksums:   s.checksums,
+		summaries:   &s.summaries,
 	}
 }
 
@@ -121,6 +122,7 @@ func (s *Store) assembleRepair() {
 	}
 	if s.index != nil {
 		s.index.skipped = &s.skipped
+		s.index.summaries = &s.summaries
 	}
 	s.checker = &LogChecker{
 		cfg:         s.cfg,

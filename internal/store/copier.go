@@ -32,9 +32,11 @@ type Copier struct {
 	checkpoints *checkpointer
 	deleter     *Deleter
 	checksums   *logChecksums
+	summaries   *summaries
 
-	mu      vsync.Mutex       // is held while the Copier changes the log or the queues
-	entries []commitlog.Entry // describes the records that AppendReplicated appends next
+	mu         vsync.Mutex       // is held while the Copier changes the log or the queues
+	entries    []commitlog.Entry // describes the records that AppendReplicated appends next
+	summarized summarized        // is the memory for the result of verifySummaries
 }
 
 // Cut truncates the log at a physical offset. A follower uses Cut to remove records that its master does not have.
@@ -56,6 +58,7 @@ func (c *Copier) Cut(offset int64) error {
 		return err
 	}
 	c.log.Drain() // Finish pending writes first. They would add checksums for records that are about to be removed.
+	c.summaries.Cut(offset)
 	if err := c.checksums.Cut(offset); err != nil {
 		return err
 	}
@@ -132,6 +135,12 @@ func (c *Copier) Buffer(received []byte, size int) []byte { return c.log.CopyBuf
 // AppendReplicated returns when the records are written. With SYNC_FLUSH, it also waits until they are synced. If
 // commitlog.Release.Wait is set, consumers see the records only later, when enough replicas have them.
 func (c *Copier) AppendReplicated(offset int64, data []byte) (size int, err error) {
+	return c.AppendSummarized(offset, data, nil)
+}
+
+// AppendSummarized is like AppendReplicated, but uses the master's summaries of some of the records (see
+// Store.AppendSummaries). If a summary does not match its records, it appends nothing.
+func (c *Copier) AppendSummarized(offset int64, data, summaries []byte) (size int, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	// Check the position first, because parseCopies must never see data that is already in the log. It could delete a
@@ -145,8 +154,13 @@ func (c *Copier) AppendReplicated(offset int64, data []byte) (size int, err erro
 	if offset != end && !startsEmptyLog {
 		return 0, fmt.Errorf("%w: records of the master at %d, but the log ends at %d", ErrPosition, offset, end)
 	}
+	defer func() { c.summaries.Cut(c.log.Max()) }() // Other records may take the place of those that are not appended.
+	known, err := c.verifySummaries(offset, data, summaries)
+	if err != nil {
+		return 0, fmt.Errorf("append records of the master at %d: %w", offset, err)
+	}
 	for {
-		n, err := c.parseCopies(offset+int64(size), data[size:])
+		n, err := c.parseCopies(offset+int64(size), data[size:], &known)
 		if err == nil && n > 0 && size == 0 && offset != c.log.Max() {
 			err = c.beginAt(offset)
 		}
@@ -185,14 +199,15 @@ func (c *Copier) beginAt(offset int64) error {
 //
 // parseCopies may stop early. The caller then appends the records parsed so far, and calls parseCopies again for the
 // rest.
-func (c *Copier) parseCopies(offset int64, data []byte) (size int, err error) {
+func (c *Copier) parseCopies(offset int64, data []byte, known *summarized) (size int, err error) {
 	c.entries = c.entries[:0]
 	fileSize := c.cfg.Load().LogFileBytes
 	for {
 		var rec message.Record
 		pos := offset + int64(size)
 		rest := data[size:]
-		n, err := checkCopy(pos, rest, fileSize, &rec)
+		derived := known.at(pos)
+		n, err := checkCopy(pos, rest, fileSize, derived, &rec)
 		switch {
 		case err != nil && size > 0:
 			// This record is invalid. Return the valid records before it without an error, so that the caller appends
@@ -211,7 +226,7 @@ func (c *Copier) parseCopies(offset int64, data []byte) (size int, err error) {
 			return size, nil
 		case rec.Size > 0:
 			// Add an entry for every record except the blank one at the end of a log file, for which rec.Size is 0.
-			e, err := c.copiedEntry(&rec, rest[:n])
+			e, err := c.copiedEntry(&rec, rest[:n], derived)
 			if err != nil {
 				return 0, err
 			}
@@ -222,11 +237,12 @@ func (c *Copier) parseCopies(offset int64, data []byte) (size int, err error) {
 }
 
 // checkCopy validates the first record in b, decodes it into rec, and returns its size. b is a piece of the master's
-// log that starts at the physical offset pos. The size is 0 if b does not contain the whole record.
+// log that starts at the physical offset pos. The size is 0 if b does not contain the whole record. derived is nil
+// unless a summary, whose checksum covers the record, was verified.
 //
 // The unused end of a log file is filled with a blank record. For a blank record, checkCopy returns the size and leaves
 // rec unchanged.
-func checkCopy(pos int64, b []byte, fileSize int64, rec *message.Record) (size int, err error) {
+func checkCopy(pos int64, b []byte, fileSize int64, derived *summarizedRecord, rec *message.Record) (size int, err error) {
 	if len(b) < message.BlankSize {
 		return 0, nil
 	}
@@ -241,12 +257,14 @@ func checkCopy(pos int64, b []byte, fileSize int64, rec *message.Record) (size i
 			"differs from that of the master, or its log is damaged there", n, rest)
 	case !blank && (!record || n <= message.BlankSize):
 		return 0, fmt.Errorf("no record: size %d, magic %#08x, %d bytes are left in the file", n, magic, rest)
+	case derived != nil && n != int64(derived.size):
+		return 0, fmt.Errorf("the record has %d bytes, but %d in its summary", n, derived.size)
 	case n > int64(len(b)):
 		return 0, nil
 	case blank:
 		return int(n), nil
 	}
-	if _, err := message.DecodeRecord(b[:n], rec, true); err != nil {
+	if _, err := message.DecodeRecord(b[:n], rec, derived == nil); err != nil {
 		return 0, err
 	}
 	if rec.PhysicalOffset != pos {
@@ -270,17 +288,23 @@ func (c *Copier) mayRecreateQueue(rec *message.Record) bool {
 }
 
 // copiedEntry returns the commitlog.Entry that describes a record from the master: its offsets, its store time and its
-// queues. It creates these queues if they do not exist.
-func (c *Copier) copiedEntry(rec *message.Record, record []byte) (commitlog.Entry, error) {
-	r := c.units.queueRecordOf(rec)
+// queues. It creates these queues if they do not exist. derived is nil if the record has no summary.
+func (c *Copier) copiedEntry(rec *message.Record, record []byte, derived *summarizedRecord) (commitlog.Entry, error) {
+	first, next := OffsetsOf(rec)
 	e := commitlog.Entry{
 		Record:         record,
 		PhysicalOffset: rec.PhysicalOffset,
-		QueueOffset:    r.queueOffset,
+		QueueOffset:    first,
 		StoreTimestamp: rec.StoreTimestamp,
-		TagsCode:       r.tagsCode,
-		Messages:       r.messages,
+		Messages:       int32(next - first),
 		PropertiesLen:  int32(len(rec.Properties)),
+	}
+	if derived != nil {
+		e.FieldChecksum = derived.fieldChecksum
+		e.TagsCode = int64(derived.tagsCode)
+	}
+	if derived == nil || string(rec.Topic) == scheduleTopic { // A due time depends on the delay levels of this broker.
+		e.TagsCode = c.units.tagsCodeOf(rec)
 	}
 	if !queued(rec.SysFlag) {
 		if IsState(rec) {
@@ -296,8 +320,8 @@ func (c *Copier) copiedEntry(rec *message.Record, record []byte) (commitlog.Entr
 	if rec.SysFlag&message.FlagInnerBatch != 0 {
 		c.queues.setBatched(text(rec.Topic))
 	}
-	q, err := c.queueOf(rec, r.queueOffset)
-	if q == nil || err != nil || (r.messages > 1 && q.Layout() != consumequeue.Batch) {
+	q, err := c.queueOf(rec, first)
+	if q == nil || err != nil || (e.Messages > 1 && q.Layout() != consumequeue.Batch) {
 		return e, err
 	}
 	e.Counter = &q.counter

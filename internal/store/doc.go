@@ -35,6 +35,7 @@
 //	recordReader   lookup.go        reads records by physical offset
 //	keySearch      query.go         finds messages by key
 //	Copier         copier.go        appends the records of a master at a follower
+//	summaries      summaries.go     shares what a master derives from new records with its followers
 //	Repairer       repair.go        replaces damaged records
 //	LogChecker     log_checker.go   checks the log files for damage (scrubbing)
 //	missingFiles   missing_files.go  handles files that another program has deleted

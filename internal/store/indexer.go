@@ -35,6 +35,8 @@ type indexer struct {
 	pos    atomic.Int64 // records below are in the index
 	from   atomic.Int64 // records from here to pos are in the index for certain. The index may have been off when older ones were stored
 
+	summaries *summaries // has the hashes of the newest records, which then need not be read
+
 	skipped  *skippedRecords // receives the damaged records, whose keys are added after their repair
 	rebuilds atomic.Int64    // increases before and after entries are removed to be built again
 
@@ -143,7 +145,7 @@ func (i *indexer) addLocked(limit int64) error {
 	defer i.scanner.Reset(0, 0) // releases the tail
 	i.scanner.Reset(pos, confirmed)
 	for end := pos + limit; pos < end; {
-		scanErr := i.collectLocked(end, confirmed)
+		scanErr := i.collectLocked(i.collectSummariesLocked(end, confirmed), confirmed)
 		if failed, err := i.x.Add(&i.keys); err != nil {
 			i.pos.Store(failed)
 			return err

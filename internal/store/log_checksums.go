@@ -92,7 +92,11 @@ func (c *logChecksums) stored(entries []commitlog.Entry) {
 	for some := range slices.Chunk(entries, len(space)) {
 		sums := space[:0]
 		for i := range some {
-			if sum := commitlog.FieldChecksum(some[i].Record); sum != 0 {
+			sum := some[i].FieldChecksum
+			if sum == 0 {
+				sum = commitlog.FieldChecksum(some[i].Record)
+			}
+			if sum != 0 {
 				sums = append(sums, recordsum.Sum{Offset: some[i].PhysicalOffset, Value: sum})
 			}
 		}

@@ -291,7 +291,7 @@ func checkStored(pos int64, b []byte, fileSize int64) (size int, err error) {
 		return message.BlankSize, nil
 	}
 	var r message.Record
-	return checkCopy(pos, b, fileSize, &r)
+	return checkCopy(pos, b, fileSize, nil, &r)
 }
 
 // RecordAt returns the start of the record that contains the byte at a physical offset. damaged is true if there is no valid one: then it is the

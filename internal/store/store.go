@@ -60,6 +60,7 @@ type Store struct {
 	damage         *damageLog
 	losses         *losses
 	skipped        skippedRecords
+	summaries      summaries
 	refusal        *refusal
 	queueSums      *blocksum.Dir // holds the checksums of the consume queues
 	mayLackTail    bool          // see Info.MayLackTail
@@ -278,6 +279,7 @@ func (s *Store) logConfig() commitlog.Config {
 		PendingBytes:     cfg.Files.PendingBytes,
 		PreallocateBytes: cfg.Files.AheadBytes,
 		CopyCacheBytes:   cfg.Files.SlaveCacheBytes,
+		Summarize:        s.summaries.build,
 		Written:          s.deps.Written,
 		Stored:           s.checksums.stored,
 		Dispatch:         s.dispatcher.dispatch,

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"sort"
 	"syscall"
 	"time"
 )
@@ -110,6 +111,7 @@ func (l *Log) write(g *group) error {
 			return fmt.Errorf("write the commit log at %d: %w", s.chunk.base.Load()+int64(s.from), err)
 		}
 	}
+	l.summarize(g)
 	for _, s := range g.spans {
 		s.chunk.readable.Store(int64(s.to))
 	}
@@ -125,6 +127,20 @@ func (l *Log) write(g *group) error {
 		l.cfg.Written(g.begin, g.end)
 	}
 	return nil
+}
+
+// summarize passes the records of a written batch to Config.Summarize, chunk by chunk. It skips copied records.
+func (l *Log) summarize(g *group) {
+	if l.cfg.Summarize == nil || g.requests == 0 {
+		return
+	}
+	entries := g.entries
+	for _, s := range g.spans {
+		end := s.chunk.base.Load() + int64(s.to)
+		n := sort.Search(len(entries), func(i int) bool { return entries[i].PhysicalOffset >= end })
+		l.cfg.Summarize(s.chunk.mem[s.from:s.to], entries[:n])
+		entries = entries[n:]
+	}
 }
 
 // writeFailed reports a write error to the senders of a batch of records, and makes the log refuse new records. If the

@@ -153,6 +153,7 @@ type Entry struct {
 	LMQs           *LMQs // nil: none
 	Messages       int32 // in the record: more than 1 in an inner batch
 
+	FieldChecksum uint32 // 0: not computed yet
 	PropertiesLen int32
 	count         int32 // records of this append, of which this is the first; 0 for the others
 	Queued        bool  // false for prepared and rolled back records, which are in no queue

@@ -58,6 +58,11 @@ type Config struct {
 
 	Now func() time.Time // returns the store time of new records; the default is time.Now
 
+	// Summarize is called with consecutive records from Append after their write, before ReadWritten returns them. A
+	// blank record may follow them in records. The calls are in log order, and may set Entry.FieldChecksum. Summarize
+	// may be nil.
+	Summarize func(records []byte, entries []Entry)
+
 	// Written is called with the range of each write to the log, in log order, before the range is synced. It may read
 	// the range with ReadWritten, and must not block. Written may be nil.
 	Written func(begin, end int64)

@@ -129,14 +129,17 @@ func appendHashes(dst []int32, topic, unique, keys, tags []byte) []int32 {
 }
 
 // keysOf returns the properties of a record that are indexed.
-func (x *Index) keysOf(r *message.Record) (unique, keys, tags []byte) {
+func (x *Index) keysOf(r *message.Record) (unique, keys, tags []byte) { return findKeys(r, x.cfg.Tags) }
+
+// findKeys returns the properties of a record that an index with or without tags holds.
+func findKeys(r *message.Record, withTags bool) (unique, keys, tags []byte) {
 	if message.Transaction(r.SysFlag) == message.TransactionRollback {
 		return nil, nil, nil
 	}
 	var values [len(indexed)][]byte
 	message.FindProperties(r.Properties, indexed[:], values[:])
 	unique, keys, tags = values[0], bytes.Trim(values[1], " "), values[2]
-	if !x.cfg.Tags {
+	if !withTags {
 		tags = nil
 	}
 	return unique, keys, tags
