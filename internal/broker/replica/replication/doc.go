@@ -20,6 +20,9 @@
 // checks each record that it receives. The master closes the connection of a follower that reports an impossible
 // offset.
 //
+// Once the upgrade to data format 8 is finished, a master adds summaries to the frames for followers that understand
+// them. A summary has a checksum of its records, and what the master has derived from them (package store/summary).
+//
 // The package corresponds to RocketMQ's DefaultHAService, DefaultHAConnection, DefaultHAClient and
 // GroupTransferService.
 //

@@ -12,7 +12,6 @@ import (
 	"io"
 	"log/slog"
 	"net"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -32,10 +31,10 @@ type Copy interface {
 	// if size is too large. The memory begins with a copy of received. It is valid until a later call returns other
 	// memory. Bytes that were appended must not be changed.
 	Buffer(received []byte, size int) []byte
-	// AppendReplicated appends the complete records at the start of data. offset is the position of data, and must be
+	// AppendSummarized appends the complete records at the start of data. offset is the position of data, and must be
 	// the end of the log. The method blocks until the records are stored as durably as the settings require, and
-	// returns their size.
-	AppendReplicated(offset int64, data []byte) (size int, err error)
+	// returns their size. summaries holds results of Source.AppendSummaries, and may be empty.
+	AppendSummarized(offset int64, data, summaries []byte) (size int, err error)
 }
 
 // FollowerOptions configures a Follower.
@@ -316,6 +315,8 @@ type receiver struct {
 	records []byte
 	// large is the memory of records if they do not fit into Copy.Buffer.
 	large []byte
+	// summaries holds the summaries in the frames since the last append.
+	summaries []byte
 	// end is the offset at which the follower's log ends.
 	end        int64
 	reported   int64
@@ -484,6 +485,7 @@ func (r *receiver) report(end int64) error {
 func (r *receiver) receive() error {
 	heartbeat := false
 	atEnd := false // It is true if the master has sent its whole log.
+	r.summaries = r.summaries[:0]
 	for {
 		size, err := r.frame()
 		if err != nil {
@@ -491,7 +493,7 @@ func (r *receiver) receive() error {
 		}
 		atEnd = size == 0
 		heartbeat = heartbeat || atEnd
-		if len(r.records) >= appendBytes || (!r.in.hasFrame(r.format) && !r.frameWaits()) {
+		if len(r.records)+len(r.summaries) >= appendBytes || (!r.in.hasFrame(r.format) && !r.frameWaits()) {
 			break
 		}
 	}
@@ -499,7 +501,7 @@ func (r *receiver) receive() error {
 		return r.report(r.reported)
 	}
 	began := time.Now()
-	size, err := r.f.o.Log.AppendReplicated(r.end, r.records)
+	size, err := r.f.o.Log.AppendSummarized(r.end, r.records, r.summaries)
 	if took := time.Since(began); took >= slowAppend {
 		r.gatherUntil = time.Now().Add(took / 8)
 	}
@@ -533,8 +535,8 @@ func (r *receiver) refuse(size int, err error) error {
 	return err
 }
 
-// frame reads one frame, and returns the size of its body. It compares the body with the bytes that the follower
-// already has (known), and adds the rest of the body to records.
+// frame reads one frame, and returns the number of its log bytes. It compares them with the bytes that the follower
+// already has (known), and adds the rest to records.
 func (r *receiver) frame() (int, error) {
 	if err := r.conn.SetReadDeadline(time.Now().Add(r.f.o.Timing().Idle)); err != nil {
 		return 0, err
@@ -566,6 +568,9 @@ func (r *receiver) frame() (int, error) {
 	if h.offset != r.next {
 		return 0, fmt.Errorf("the master sends its log from offset %d on, but %d was expected", h.offset, r.next)
 	}
+	if err := r.readSummaries(&h); err != nil {
+		return 0, err
+	}
 	if err := r.readBody(r.extend(h.size)); err != nil {
 		return 0, err
 	}
@@ -587,48 +592,6 @@ func (r *receiver) frame() (int, error) {
 	r.state.received.Store(now.UnixMilli())
 	r.state.rate.add(h.size, now)
 	return h.size, nil
-}
-
-// extend adds n bytes to the end of records, and returns them. They are in the log's own memory if possible.
-func (r *receiver) extend(n int) []byte {
-	if n == 0 {
-		return nil
-	}
-	size := len(r.records) + n
-	buffer := r.f.o.Log.Buffer(r.records, size)
-	if buffer == nil {
-		r.large = slices.Grow(r.large[:0], size)
-		buffer = r.large[:size]
-		copy(buffer, r.records)
-	}
-	r.records = buffer
-	return buffer[size-n:]
-}
-
-// readBody reads the body of a frame into b. On a slow network, this can take longer than Timing.Idle. So the timeout
-// begins again with each part that arrives. readBody also repeats the last report meanwhile, because the master would
-// otherwise close the connection.
-func (r *receiver) readBody(b []byte) error {
-	idle := r.f.o.Timing().Idle
-	for len(b) > 0 {
-		now := time.Now()
-		if now.Sub(r.reportedAt) > idle/2 {
-			if err := r.report(r.reported); err != nil {
-				return err
-			}
-		}
-		if r.in.Buffered() == 0 {
-			if err := r.conn.SetReadDeadline(now.Add(idle)); err != nil {
-				return err
-			}
-		}
-		n, err := r.in.readPart(b)
-		b = b[n:]
-		if err != nil && len(b) > 0 {
-			return receiveError(err)
-		}
-	}
-	return nil
 }
 
 // difference returns the first offset at which the received bytes differ from the follower's own log, or -1. It skips

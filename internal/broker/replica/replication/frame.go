@@ -30,6 +30,11 @@ import (
 // A body may begin and end inside a record. It never continues in the next log file, or in the next epoch. A frame without a body is a
 // heartbeat.
 //
+// From data format 8 on, a body in either format may begin with summaries of its records (see package store/summary). Its size then
+// has the bit withSummaries, and includes them:
+//
+//	body                  size of the summaries 4 | summaries | bytes of the log, at least one
+//
 // RocketMQ's field "replica" has the id of the broker. Goddard adds the registration number of the follower in its upper half. A Java
 // broker has none, and therefore never joins the in-sync set. "Only the last file" is ignored. RocketMQ has two bytes for it, so its
 // data format is 0. A learner that wants to join the in-sync set repeats the handshake before a report.
@@ -49,6 +54,9 @@ const (
 
 	// maxBody is the largest body that a Java slave accepts: its buffer has 4 MiB.
 	maxBody = 4<<20 - epochHeaderSize
+
+	withSummaries       = 1 << 30
+	summariesHeaderSize = 4
 )
 
 // format is one of the two formats.
@@ -66,6 +74,8 @@ var (
 type frameHeader struct {
 	offset int64 // of the first byte of the body in the log; of a heartbeat: where the next body begins
 	size   int   // of the body
+	// summarized is true if the body begins with summaries.
+	summarized bool
 
 	// Only in groups with a controller:
 	epoch     Epoch // of the body
@@ -75,13 +85,17 @@ type frameHeader struct {
 // put encodes the header into the first bytes of b.
 func (f *format) put(b []byte, h *frameHeader) {
 	be := binary.BigEndian
+	size := uint32(h.size)
+	if h.summarized {
+		size |= withSummaries
+	}
 	if !f.epochs {
 		be.PutUint64(b, uint64(h.offset))
-		be.PutUint32(b[8:], uint32(h.size))
+		be.PutUint32(b[8:], size)
 		return
 	}
 	be.PutUint32(b, stateTransfer)
-	be.PutUint32(b[4:], uint32(h.size))
+	be.PutUint32(b[4:], size)
 	be.PutUint64(b[8:], uint64(h.offset))
 	be.PutUint32(b[16:], uint32(h.epoch.Number))
 	be.PutUint64(b[20:], uint64(h.epoch.Start))
@@ -102,7 +116,10 @@ func (f *format) parseHeader(b []byte) (frameHeader, error) {
 	} else {
 		h.offset, h.size = int64(be.Uint64(b)), int(int32(be.Uint32(b[8:])))
 	}
-	if state != stateTransfer || h.offset < 0 || h.size < 0 || h.size > maxBody || h.epoch.Number < 0 || h.epoch.Start < 0 {
+	h.summarized = h.size&withSummaries != 0
+	h.size &^= withSummaries
+	wrongSize := h.size < 0 || h.size > maxBody || (h.summarized && h.size <= summariesHeaderSize)
+	if state != stateTransfer || h.offset < 0 || wrongSize || h.epoch.Number < 0 || h.epoch.Start < 0 {
 		return h, fmt.Errorf("received a frame with offset %d and %d bytes: this is not the replication port of a master", h.offset, h.size)
 	}
 	return h, nil
@@ -111,9 +128,9 @@ func (f *format) parseHeader(b []byte) (frameHeader, error) {
 // bodySize returns the size of the body from an encoded header.
 func (f *format) bodySize(b []byte) int64 {
 	if f.epochs {
-		return int64(binary.BigEndian.Uint32(b[4:]))
+		return int64(binary.BigEndian.Uint32(b[4:]) &^ withSummaries)
 	}
-	return int64(binary.BigEndian.Uint32(b[8:]))
+	return int64(binary.BigEndian.Uint32(b[8:]) &^ withSummaries)
 }
 
 func (f *format) appendReport(b []byte, end int64) []byte {

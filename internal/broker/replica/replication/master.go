@@ -40,6 +40,9 @@ type Source interface {
 	// ViewLog is like ReadLog, but returns consecutive parts of the log's memory instead of a copy. There are none if
 	// offset is not in memory. The bytes do not change until release is called, and the log does not wait for that.
 	ViewLog(offset int64, limit int) (parts [][]byte, release func())
+	// AppendSummaries appends to dst what the log has derived from its records in the range [from, to), for
+	// Copy.AppendSummarized. That is at most 1 MiB, and may be nothing.
+	AppendSummaries(dst []byte, from, to int64) []byte
 }
 
 // MasterOptions configures a Master.

@@ -20,6 +20,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 )
 
 const (
@@ -29,11 +31,12 @@ const (
 
 // memoryLog is a log in memory. Its records have a size in the first 4 bytes.
 type memoryLog struct {
-	mu       sync.Mutex
-	begin    int64
-	data     []byte
-	appended func()
-	appends  int // is the number of calls of AppendReplicated
+	mu        sync.Mutex
+	begin     int64
+	data      []byte
+	appended  func()
+	appends   int    // is the number of calls of AppendSummarized
+	summaries []byte // holds all that these calls have passed
 }
 
 func (l *memoryLog) LogRange() (begin, end int64) {
@@ -72,9 +75,18 @@ func (l *memoryLog) Buffer(received []byte, size int) []byte {
 	return buffer
 }
 
-func (l *memoryLog) AppendReplicated(offset int64, data []byte) (size int, err error) {
+// AppendSummaries appends the range as text.
+func (l *memoryLog) AppendSummaries(dst []byte, from, to int64) []byte {
+	if from >= to {
+		return dst
+	}
+	return fmt.Appendf(dst, "[%d,%d)", from, to)
+}
+
+func (l *memoryLog) AppendSummarized(offset int64, data, summaries []byte) (size int, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.summaries = append(l.summaries, summaries...)
 	l.appends++
 	if len(l.data) == 0 {
 		l.begin = offset
@@ -158,6 +170,8 @@ type pair struct {
 	relay          *relay
 	damaged        int64 // offset of a damaged record in source
 	damagedEnd     int64
+	// masterFormats and followerFormats are nil for a broker that reports no data format.
+	masterFormats, followerFormats *dataformat.Gate
 }
 
 func (p *pair) copyDamaged(_ context.Context, offset int64, received []byte) (copied bool, err error) {
@@ -180,17 +194,21 @@ func startPair(t *testing.T, source, copied *memoryLog, change ...func(*pair)) *
 		c(p)
 	}
 	logger := slog.New(slog.NewTextHandler(&p.log, nil))
-	p.master = NewMaster(MasterOptions{Logger: logger, FileSize: fileSize, Timing: timing, Changed: func() {}})
+	p.master = NewMaster(MasterOptions{Logger: logger, FileSize: fileSize, Timing: timing, Changed: func() {}, Formats: p.masterFormats})
 	source.appended = p.master.Written
 	l := listen(t)
 	p.addr = l.Addr().String()
 	p.relay = startRelay(t, p.addr)
 	p.follower = NewFollower(FollowerOptions{
 		Logger: logger, Log: copied, FileSize: fileSize, Timing: timing,
-		Copying: func() {}, CopyDamaged: p.copyDamaged,
+		Copying: func() {}, CopyDamaged: p.copyDamaged, Formats: p.followerFormats,
 		Find: func(context.Context) (Origin, error) {
 			begin, end := source.LogRange()
-			return Origin{Addr: p.relay.addr, Begin: begin, End: end}, nil
+			origin := Origin{Addr: p.relay.addr, Begin: begin, End: end}
+			if p.masterFormats != nil {
+				origin.Format = dataformat.Current
+			}
+			return origin, nil
 		},
 	})
 	ctx, cancel := context.WithCancel(context.Background())

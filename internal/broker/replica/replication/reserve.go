@@ -45,16 +45,16 @@ type reservingCopy struct {
 	shortAt int64
 }
 
-// AppendReplicated appends the records that fit. If not all of them do, the error wraps syscall.ENOSPC.
-func (c *reservingCopy) AppendReplicated(offset int64, data []byte) (size int, err error) {
+// AppendSummarized appends the records that fit. If not all of them do, the error wraps syscall.ENOSPC.
+func (c *reservingCopy) AppendSummarized(offset int64, data, summaries []byte) (size int, err error) {
 	wanted := int64(len(data))
 	if wanted <= c.allowed {
 		c.allowed -= wanted
-		return c.Copy.AppendReplicated(offset, data)
+		return c.Copy.AppendSummarized(offset, data, summaries)
 	}
 	u, err := c.fs.Usage(c.dir)
 	if err != nil || u.Usable() <= 0 { // The store reports a disk that cannot be measured.
-		return c.Copy.AppendReplicated(offset, data)
+		return c.Copy.AppendSummarized(offset, data, summaries)
 	}
 	reserve := min(u.Usable()/100*reservePercent, maxReserve)
 	room := max(u.Available-reserve, 0)
@@ -69,7 +69,7 @@ func (c *reservingCopy) AppendReplicated(offset int64, data []byte) (size int, e
 	case time.Since(c.shortSince) >= reserveTime:
 		fits = wanted
 	}
-	size, err = c.Copy.AppendReplicated(offset, data[:fits])
+	size, err = c.Copy.AppendSummarized(offset, data[:fits], summaries)
 	if err == nil && fits < wanted {
 		c.shortAt = offset + wanted
 		err = fmt.Errorf("%w: the last %d KiB of the disk of %s are reserved for state files; free some space",

@@ -5,6 +5,7 @@ package replication
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"io"
 	"net"
@@ -31,10 +32,13 @@ type follower struct {
 	reported atomic.Int64 // end of the follower's log
 	sent     atomic.Int64 // the log was sent up to here
 	rate     rate
+	// connectedAt is the end of the log when the follower connected.
+	connectedAt int64
 
 	// Only the sending goroutine uses these buffers.
-	head     []byte // is the start of the frame that is being written
-	fromFile []byte // is the body of that frame, if the log no longer has it in memory
+	head      []byte // is the start of the frame that is being written
+	summaries []byte // are those of that frame
+	fromFile  []byte // is the body of that frame, if the log no longer has it in memory
 }
 
 func (f *follower) state() FollowerState {
@@ -65,6 +69,7 @@ func (f *follower) begin() error {
 		f.sent.Store(report)
 	}
 	f.reported.Store(report)
+	f.connectedAt = end
 	if f.m.o.Group == nil {
 		return f.admit()
 	}
@@ -235,7 +240,8 @@ func (f *follower) sendPart() (bool, error) {
 	}
 	body, release := f.m.log.ViewLog(offset, int(limit))
 	defer release()
-	if len(body) == 0 {
+	inMemory := len(body) > 0
+	if !inMemory {
 		var err error
 		if f.fromFile, err = f.m.log.ReadLog(f.fromFile[:0], offset, int(limit)); err != nil {
 			return false, fmt.Errorf("read the log at offset %d: %w", offset, err)
@@ -248,11 +254,22 @@ func (f *follower) sendPart() (bool, error) {
 	}
 	f.sent.Store(offset + int64(n)) // before the follower can report it
 	f.rate.add(n, time.Now())
-	if n > budget.SmallBytes {
-		f.memory.Charge(n)
-		defer f.memory.Release(n)
+	f.summaries = f.summaries[:0]
+	// Records from a file get no summaries, so that the follower finds their damage in the way that leads to a repair.
+	// A follower that has refused a summary connects again, and then gets the same records without one.
+	if inMemory && f.readsSummaries() {
+		f.summaries = f.m.log.AppendSummaries(f.summaries, max(offset, f.connectedAt), offset+int64(n))
 	}
-	return true, f.write(frameHeader{offset: offset, size: n}, body)
+	if held := n + len(f.summaries); held > budget.SmallBytes {
+		f.memory.Charge(held)
+		defer f.memory.Release(held)
+	}
+	return true, f.write(frameHeader{offset: offset, size: n, summarized: len(f.summaries) > 0}, body)
+}
+
+// readsSummaries reports whether the follower may be sent summaries. They wait until the upgrade is finished.
+func (f *follower) readsSummaries() bool {
+	return f.m.o.Formats != nil && min(f.m.o.Formats.Finished(), f.replica.dataFormat) >= dataformat.V8
 }
 
 // maxSendTime is how long a slow network may need for the largest frame: 17 KiB/s.
@@ -261,13 +278,19 @@ const maxSendTime = time.Minute
 // tlsRecordBytes is the most that TLS sends with one system call.
 const tlsRecordBytes = 16 << 10
 
-// write writes a frame whose body consists of the given parts. It adds the state of the group to the header.
+// write writes a frame whose body consists of the given parts of the log. It adds the state of the group to the header,
+// and follower.summaries to the body if the header says so.
 func (f *follower) write(h frameHeader, body [][]byte) error {
 	if g := f.m.o.Group; g != nil {
 		h.epoch, _ = g.Epochs().At(h.offset, h.offset)
 		h.confirmed = g.Readable()
 	}
 	f.head = append(f.head[:0], make([]byte, f.m.format.header)...)
+	if h.summarized {
+		f.head = binary.BigEndian.AppendUint32(f.head, uint32(len(f.summaries)))
+		f.head = append(f.head, f.summaries...)
+		h.size += summariesHeaderSize + len(f.summaries)
+	}
 	f.m.format.put(f.head, &h)
 	// Only plain TCP sends several buffers with one system call. With TLS, the header must not travel alone.
 	if _, plain := f.conn.(*net.TCPConn); !plain && len(body) > 0 {
