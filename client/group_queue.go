@@ -432,21 +432,28 @@ func (q *groupQueue) addBytesLocked(n int) {
 func (q *groupQueue) add(a *pullResult) {
 	tasks := make([]*task, len(a.messages))
 	block := make([]task, len(a.messages)) // one allocation for all tasks
+	bytes := 0
+	topic := q.queue.Topic
+	subscription := q.c.handlers[topic]
+	for i, m := range a.messages {
+		restoreTopic(m)
+		if m.Topic != topic {
+			topic, subscription = m.Topic, q.c.handlers[m.Topic]
+		}
+		t := &block[i]
+		*t = task{q: q, m: m, subscription: subscription, offset: m.Offset, bytes: len(m.Body)}
+		if m.packed != nil {
+			t.bytes = len(m.packed.bytes)
+		}
+		bytes += t.bytes
+		tasks[i] = t
+	}
 	q.mu.Lock()
 	if q.offsetFrozen {
 		q.mu.Unlock()
 		return
 	}
-	for i, m := range a.messages {
-		restoreTopic(m)
-		t := &block[i]
-		*t = task{q: q, m: m, subscription: q.c.handlers[m.Topic], offset: m.Offset, bytes: len(m.Body)}
-		if m.packed != nil {
-			t.bytes = len(m.packed.bytes)
-		}
-		q.addBytesLocked(t.bytes)
-		tasks[i] = t
-	}
+	q.addBytesLocked(bytes)
 	q.pending = append(q.pending, tasks...)
 	q.next = a.next
 	q.pulledAt = time.Now()

@@ -6,6 +6,7 @@ package client
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 	"unsafe"
 
@@ -17,58 +18,88 @@ import (
 // continues with the next message. A [Consumer] moves the message to the group's dead-letter queue.
 var ErrUnreadable = errors.New("message body cannot be decompressed")
 
-// readRecords decodes the messages in the body of a pull response. The messages are copies, so the caller may reuse the
-// buffer. At the first record that cannot be decoded, readRecords stops, and returns the earlier messages and an error.
+// readRecords decodes the messages in the body of a response, as readBlocks does. The messages are copies, so the
+// caller may reuse the buffer.
+func readRecords(body []byte, broker string, maxBatchBytes int) ([]*Received, error) {
+	return readBlocks(copyBlocks(body), new(propertyReader), broker, maxBatchBytes)
+}
+
+// readBlocks decodes the messages in some blocks, which must not be changed afterwards. At the first record that cannot
+// be decoded, it stops, and returns the earlier messages and an error.
 //
 // Compressed bodies stay compressed until the method Received.unpacked is called, except in a record that holds a whole
 // batch. maxBatchBytes limits the decompressed size of such a record.
-func readRecords(body []byte, broker string, maxBatchBytes int) ([]*Received, error) {
-	messages := make([]*Received, 0, 32)
+func readBlocks(blocks []recordBlock, properties *propertyReader, broker string, maxBatchBytes int) ([]*Received, error) {
+	records := 0
+	for _, block := range blocks {
+		records += block.records
+	}
+	messages := make([]*Received, 0, records)
 	topic := "" // reused from record to record, because all messages usually have the same topic
-	var pattern *propertyPattern
-	for pos := 0; pos < len(body); {
-		var r message.Record
-		n, err := message.DecodeRecord(body[pos:], &r, false)
-		if err != nil {
-			return messages, fmt.Errorf("message %d, from byte %d: %w", len(messages), pos, err)
+	pos := 0
+	var r message.Record
+	for _, block := range blocks {
+		shared := make([]Received, block.records)
+		rest := block.bytes
+		for i := range shared {
+			n, err := message.DecodeRecord(rest, &r, false)
+			if err != nil {
+				return messages, fmt.Errorf("message %d, from byte %d: %w", len(messages), pos, err)
+			}
+			rest = rest[n:]
+			pos += n
+			if string(r.Topic) != topic {
+				topic = string(r.Topic)
+			}
+			if r.SysFlag&message.FlagInnerBatch != 0 && r.SysFlag&message.FlagNeedUnwrap != 0 {
+				// This record holds a whole batch. It must be decompressed now, to separate its messages.
+				messages = append(messages, readInnerBatch(&r, properties, topic, broker, maxBatchBytes)...)
+				continue
+			}
+			shared[i].setRecord(&r, properties, topic, broker)
+			messages = append(messages, &shared[i])
 		}
-		pos += n
-		if string(r.Topic) != topic {
-			topic = string(r.Topic)
-		}
-		if r.SysFlag&message.FlagInnerBatch != 0 && r.SysFlag&message.FlagNeedUnwrap != 0 {
-			// This record holds a whole batch. It must be decompressed now, to separate its messages.
-			messages = append(messages, readInnerBatch(&r, topic, broker, maxBatchBytes)...)
-			continue
-		}
-		if len(messages) == patternFrom {
-			pattern = newPropertyPattern(messages[patternFrom-1].properties)
-		}
-		messages = append(messages, readRecordLike(pattern, &r, topic, broker))
 	}
 	return messages, nil
 }
 
+// readRecord returns a copy of the message in r.
 func readRecord(r *message.Record, topic, broker string) *Received {
-	return readRecordLike(nil, r, topic, broker)
+	return copyMessage(*r, new(propertyReader), topic, broker)
 }
 
-// readRecordLike is like readRecord, but is faster if the properties match the pattern.
-func readRecordLike(pattern *propertyPattern, r *message.Record, topic, broker string) *Received {
-	item := message.BatchItem{Flag: r.Flag, Body: r.Body, Properties: r.Properties}
-	m := received(pattern, r, topic, broker, item, r.QueueOffset)
-	if r.SysFlag&message.FlagCompressed != 0 {
-		m.Body, m.packed = nil, &packedBody{bytes: m.Body, sysFlag: r.SysFlag}
-	}
+// copyMessage returns the message in r, which shares no memory with r.
+func copyMessage(r message.Record, properties *propertyReader, topic, broker string) *Received {
+	both := slices.Concat(r.Body, r.Properties)
+	r.Body, r.Properties = both[:len(r.Body)], both[len(r.Body):]
+	m := new(Received)
+	m.setRecord(&r, properties, topic, broker)
 	return m
 }
 
-// cloned returns copies of a body and its properties in one allocation.
-func cloned(body, properties []byte) ([]byte, string) {
-	both := append(append(make([]byte, 0, len(body)+len(properties)), body...), properties...)
-	// Limit the capacity of the body, so that it ends where the properties begin. Otherwise an application that appends
-	// to the body would overwrite the properties string, which is in the same buffer.
-	return both[:len(body):len(body)], unsafe.String(unsafe.SliceData(both[len(body):]), len(properties))
+// setRecord fills an empty message from r. The message points into r.Body and r.Properties afterwards.
+func (m *Received) setRecord(r *message.Record, properties *propertyReader, topic, broker string) {
+	m.Topic = topic
+	m.Flag = r.Flag
+	m.Queue = Queue{Topic: topic, Broker: broker, ID: int(r.QueueID)}
+	m.Offset = r.QueueOffset
+	m.Attempt = int(r.ReconsumeTimes) + 1
+	m.BornAt = time.UnixMilli(r.BornTimestamp)
+	m.BornHost = r.BornHost
+	m.StoredAt = time.UnixMilli(r.StoreTimestamp)
+	m.StoreHost = r.StoreHost
+	m.physicalOffset = r.PhysicalOffset
+	if r.SysFlag&message.FlagCompressed != 0 {
+		m.packed = &packedBody{bytes: r.Body, sysFlag: r.SysFlag}
+	} else {
+		// Without the clipping, an application that appends to the body would overwrite the properties and the next
+		// messages, which follow in the same memory.
+		m.Body = slices.Clip(r.Body)
+	}
+	properties.read(m, unsafe.String(unsafe.SliceData(r.Properties), len(r.Properties)))
+	if m.ID == "" {
+		m.ID = m.OffsetID()
+	}
 }
 
 // packedBody is a compressed message body.
@@ -109,46 +140,31 @@ func (m *Received) unpacked(maxBytes int) (*Received, error) {
 // record has the offsets 10 to 14, and 12 is damaged. The result has the messages 10 and 11, and a placeholder at
 // offset 12. Messages 13 and 14 are not returned. The placeholder has no body, and Received.unpacked returns
 // ErrUnreadable for it.
-func readInnerBatch(r *message.Record, topic, broker string, limit int) []*Received {
+//
+// The batch may be large, so each message gets its own memory.
+func readInnerBatch(r *message.Record, properties *propertyReader, topic, broker string, limit int) []*Received {
 	var messages []*Received
 	body, err := message.Decompress(r.Body, r.SysFlag, limit)
 	if err == nil {
 		err = message.EachBatchItem(body, func(it message.BatchItem) error {
-			messages = append(messages, received(nil, r, topic, broker, it, r.QueueOffset+int64(len(messages))))
+			item := *r
+			item.SysFlag &^= message.FlagCompressed
+			item.QueueOffset += int64(len(messages))
+			item.Flag = it.Flag
+			item.Body = it.Body
+			item.Properties = it.Properties
+			messages = append(messages, copyMessage(item, properties, topic, broker))
 			return nil
 		})
 	}
 	if err != nil {
-		whole := message.BatchItem{Flag: r.Flag, Body: r.Body, Properties: r.Properties}
-		m := received(nil, r, topic, broker, whole, r.QueueOffset+int64(len(messages)))
-		m.Body, m.packed = nil, &packedBody{bytes: m.Body, sysFlag: r.SysFlag, err: fmt.Errorf("decode batch: %w", err)}
+		whole := *r
+		whole.SysFlag |= message.FlagCompressed // The body goes into m.packed.
+		whole.QueueOffset += int64(len(messages))
+		m := copyMessage(whole, properties, topic, broker)
+		m.packed.sysFlag = r.SysFlag
+		m.packed.err = fmt.Errorf("decode batch: %w", err)
 		messages = append(messages, m)
 	}
 	return messages
-}
-
-// received builds a Received for one message of the stored record r. A record can hold several messages, so the body,
-// properties and flag of this message are passed separately, in the BatchItem. The values that the messages share, such
-// as the timestamps and hosts, come from r. pattern may be nil.
-func received(
-	pattern *propertyPattern, r *message.Record, topic, broker string, it message.BatchItem, offset int64,
-) *Received {
-	body, properties := cloned(it.Body, it.Properties)
-	m := &Received{
-		Topic: topic, Body: body, Flag: it.Flag,
-		Queue:     Queue{Topic: topic, Broker: broker, ID: int(r.QueueID)},
-		Offset:    offset,
-		Attempt:   int(r.ReconsumeTimes) + 1,
-		BornAt:    time.UnixMilli(r.BornTimestamp),
-		BornHost:  r.BornHost,
-		StoredAt:  time.UnixMilli(r.StoreTimestamp),
-		StoreHost: r.StoreHost,
-
-		physicalOffset: r.PhysicalOffset,
-	}
-	pattern.apply(m, properties)
-	if m.ID == "" {
-		m.ID = m.OffsetID()
-	}
-	return m
 }

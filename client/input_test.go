@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 func TestConsumerRefusesIDThatIsNotUTF8(t *testing.T) {
@@ -30,7 +32,8 @@ func TestConsumerRefusesIDThatIsNotUTF8(t *testing.T) {
 func TestChangedBodyLeavesPropertiesAlone(t *testing.T) {
 	t.Parallel()
 	for _, want := range []string{"KEYS\x01k", ""} {
-		body, properties := cloned([]byte("body"), []byte(want))
+		m := readRecord(&message.Record{Body: []byte("body"), Properties: []byte(want)}, "T", "b")
+		body, properties := m.Body, m.properties
 		clear(body[:cap(body)])
 		if body = append(body, "more"...); properties != want || len(body) != 8 {
 			t.Errorf("properties %q, body %q", properties, body)

@@ -10,7 +10,31 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
-// propertyPattern speeds up reading the properties of a pull's messages. These usually have the same names in the same
+// propertyReader reads the properties of a series of messages, with a pattern that it learns from them. The zero value
+// is ready to use.
+type propertyReader struct {
+	pattern *propertyPattern
+	misses  int // the number of messages in a row that did not match the pattern
+}
+
+// patternFrom is the number of misses after which a propertyReader builds a new pattern. A pattern pays off only if
+// many messages use it.
+const patternFrom = 8
+
+// read has the effect of m.setProperties(text).
+func (r *propertyReader) read(m *Received, text string) {
+	if r.pattern.apply(m, text) {
+		r.misses = 0
+		return
+	}
+	m.setProperties(text)
+	r.misses++
+	if r.misses == patternFrom {
+		*r = propertyReader{pattern: newPropertyPattern(text)}
+	}
+}
+
+// propertyPattern speeds up reading the properties of a queue's messages. These usually have the same names in the same
 // order, and differ only in a few values, such as the id. Copying the map Received.System and replacing those values is
 // faster than building the map.
 type propertyPattern struct {
@@ -22,9 +46,6 @@ type patternEntry struct {
 	name, value string
 	reserved    bool
 }
-
-// patternFrom is the number of messages of a pull that are read without a pattern. It pays off only in long pulls.
-const patternFrom = 8
 
 // newPropertyPattern returns the pattern of some encoded properties, or nil if a reserved name occurs twice.
 func newPropertyPattern(text string) *propertyPattern {
@@ -46,13 +67,12 @@ func newPropertyPattern(text string) *propertyPattern {
 	return p
 }
 
-// apply has the effect of m.setProperties(text). p may be nil.
-func (p *propertyPattern) apply(m *Received, text string) {
+// apply reports whether text matches the pattern. If so, it has the effect of m.setProperties(text). p may be nil.
+func (p *propertyPattern) apply(m *Received, text string) bool {
 	var buffer [16]string
 	values, ok := p.match(buffer[:0], text)
 	if !ok {
-		m.setProperties(text)
-		return
+		return false
 	}
 	m.properties = text
 	m.Attempts = m.Attempt - 1
@@ -63,6 +83,7 @@ func (p *propertyPattern) apply(m *Received, text string) {
 		}
 		m.setField(e.name, values[i])
 	}
+	return true
 }
 
 // match appends the values in text to dst, and reports whether text has exactly the names of the pattern.

@@ -23,12 +23,31 @@ func FuzzPatternChangesNoResult(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, model, text string) {
 		var got, want Received
-		newPropertyPattern(model).apply(&got, text)
+		r := propertyReader{pattern: newPropertyPattern(model)}
+		r.read(&got, text)
 		want.setProperties(text)
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("%q with the pattern of %q: %+v, want %+v", text, model, got, want)
 		}
 	})
+}
+
+func TestPatternFollowsTheMessages(t *testing.T) {
+	t.Parallel()
+	var r propertyReader
+	for _, text := range []string{"TAGS\x01A\x02", "KEYS\x01k\x02TAGS\x01A\x02"} {
+		for range patternFrom {
+			r.read(new(Received), text)
+		}
+		for range 2 * patternFrom { // Single messages of another kind do not replace the pattern.
+			if !r.pattern.apply(new(Received), text) {
+				t.Fatalf("%q does not match the pattern %+v", text, r.pattern)
+			}
+			r.read(new(Received), text)
+			r.read(new(Received), "other\x011\x02")
+		}
+		r.read(new(Received), text)
+	}
 }
 
 func BenchmarkPropertyPattern(b *testing.B) {
@@ -37,7 +56,8 @@ func BenchmarkPropertyPattern(b *testing.B) {
 	for name, p := range map[string]*propertyPattern{"without": nil, "with": pattern} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
-				p.apply(new(Received), "UNIQ_KEY\x017F000001000000000000000000000001"+rest)
+				r := propertyReader{pattern: p}
+				r.read(new(Received), "UNIQ_KEY\x017F000001000000000000000000000001"+rest)
 			}
 		})
 	}

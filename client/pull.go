@@ -73,6 +73,8 @@ type pullRequest struct {
 	// brokerID selects the master or the slave to pull from. Each pull response suggests the broker for the next
 	// pull.
 	brokerID int64
+	// properties remembers from pull to pull what the properties of the queue's messages look like.
+	properties propertyReader
 }
 
 // pullResult is the response to a pull.
@@ -99,15 +101,13 @@ func (s *session) pull(ctx context.Context, cfg *pullConfig, r *pullRequest) (*p
 	deadline := time.Now().Add(cfg.hold + pullExtraTimeout)
 	req := &remoting.Command{Code: protocol.PullMessage, Header: cfg.header(r, slave)}
 	t := trip{addr: addr}
-	// If the queue has a backlog, the response will be big. pullInto saves an allocation then, by copying the response
-	// into a reused buffer. Without a backlog, leave the request to finishTrip, which lets several requests share one
-	// system call.
+	// If the queue has a backlog, the response will be big, and pullBlocks saves a copy of it. Without a backlog, leave
+	// the request to finishTrip, which lets several requests share one system call.
+	var blocks []recordBlock
 	if r.largeBatchSize > cfg.batchSize {
-		var buffer *pullBuffer
-		t, buffer = s.pullInto(ctx, deadline, addr, req)
-		defer buffer.release()
+		t, blocks = s.pullBlocks(ctx, deadline, addr, req)
 	}
-	// If pullInto has already sent the request, finishTrip only checks the outcome, and retries if necessary.
+	// If pullBlocks has already sent the request, finishTrip only checks the outcome, and retries if necessary.
 	resp, err := s.finishTrip(ctx, deadline, t, req)
 	if err != nil {
 		return nil, s.failure(op, addr, err)
@@ -131,7 +131,10 @@ func (s *session) pull(ctx context.Context, cfg *pullConfig, r *pullRequest) (*p
 	if status != pullFound {
 		return a, nil
 	}
-	messages, err := readRecords(resp.Body, r.queue.Broker, cfg.maxBody)
+	if len(resp.Body) > 0 { // finishTrip has sent the request itself.
+		blocks = copyBlocks(resp.Body)
+	}
+	messages, err := readBlocks(blocks, &r.properties, r.queue.Broker, cfg.maxBody)
 	if err != nil {
 		s.cfg.logger.Error("pulled messages are damaged and skipped", "topic", r.queue.Topic,
 			"broker", r.queue.Broker, "queue", r.queue.ID, "offset", r.offset, "next", a.next, "err", err)

@@ -19,6 +19,11 @@ import (
 //
 // The keys, the properties and the offset id (RocketMQ's offsetMsgId) are not fields. Get them from [Received.Keys],
 // [Received.Properties] and [Received.OffsetID]. These methods compute their result again on each call.
+//
+// Up to 16 messages that are read together share their memory, as long as they take at most 32 KiB in the broker's log.
+// Keeping a message, its body or one of its strings keeps that memory in use. To keep a few of many messages for long,
+// copy the parts that you need with [bytes.Clone] and [strings.Clone]. Changing a body, or appending to it, does not
+// affect the other messages.
 type Received struct {
 	// Topic is the topic of the message. When a [Consumer] receives a retried message, this is the topic to which the
 	// message was first sent, not the retry topic.

@@ -4,18 +4,28 @@
 package client
 
 import (
+	"bytes"
+	"context"
+	"fmt"
 	"runtime"
+	"slices"
+	"sync/atomic"
 	"testing"
+	"time"
 	"weak"
 
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // pulledRun returns a pull response with the given number of messages, and the messages that are read from it.
-func pulledRun(t *testing.T, count int) (response []byte, messages []*Received) {
+func pulledRun(t *testing.T, count, bodyBytes int) (response []byte, messages []*Received) {
 	t.Helper()
 	for offset := range count {
-		response = append(response, record(make([]byte, 100), 0, int64(offset))...)
+		response = append(response, record(make([]byte, bodyBytes), 0, int64(offset))...)
 	}
 	messages, err := readRecords(response, "b", message.DefaultMaxDecompressed)
 	if err != nil || len(messages) != count {
@@ -24,22 +34,72 @@ func pulledRun(t *testing.T, count int) (response []byte, messages []*Received) 
 	return response, messages
 }
 
-func TestKeptMessageKeepsNothingElseOfItsPull(t *testing.T) {
+func TestKeptMessageKeepsOnlyItsNeighbours(t *testing.T) {
 	t.Parallel()
-	response, messages := pulledRun(t, 64)
-	kept := messages[63]
-	memory := []weak.Pointer[byte]{weak.Make(&response[0])}
-	var others []weak.Pointer[Received]
-	for _, m := range messages[:63] {
-		others = append(others, weak.Make(m))
-		memory = append(memory, weak.Make(&m.Body[0]))
+	// The values are the numbers of messages that share memory, within the documented 16 messages and 32 KiB.
+	for bodyBytes, sharing := range map[int]int{100: 16, 10 << 10: 3, 16 << 10: 1, 40 << 10: 1} {
+		t.Run(fmt.Sprint(bodyBytes), func(t *testing.T) {
+			response, messages := pulledRun(t, 48, bodyBytes)
+			kept := messages[sharing]
+			memory := []weak.Pointer[byte]{weak.Make(&response[0])}
+			var others []weak.Pointer[Received]
+			for i, m := range messages {
+				if i/sharing != 1 {
+					others = append(others, weak.Make(m))
+					memory = append(memory, weak.Make(&m.Body[0]))
+				}
+			}
+			clear(messages)
+			await(t, "the response and the other messages are freed", func() bool {
+				runtime.GC()
+				return allFreed(memory) && allFreed(others)
+			})
+			runtime.KeepAlive(kept)
+		})
 	}
-	clear(messages)
-	await(t, "the response and the other messages are freed", func() bool {
-		runtime.GC()
-		return allFreed(memory) && allFreed(others)
+}
+
+// The first pull is an ordinary one, and the later ones are large. In each, one handler blocks, and all others overwrite
+// their bodies and append to them.
+func TestHandlersDoNotAffectTheOtherMessagesOfTheirPull(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		const pulls, perPull = 3, 100
+		bodyAt := func(offset int64) []byte { return fmt.Appendf(nil, "body %d", offset) }
+		s := newScripted(t, "a")
+		s.brokers["a"].on(protocol.PullMessage, func(x *remoting.Exchange) {
+			var h protocol.PullRequest
+			if _ = h.Decode(x.Request.Fields); string(h.Topic) != "T" || h.QueueID != 0 || h.QueueOffset == pulls*perPull {
+				return
+			}
+			var body []byte
+			for offset := h.QueueOffset; offset < h.QueueOffset+perPull; offset++ {
+				body = append(body, record(bodyAt(offset), 0, offset)...)
+			}
+			head := &protocol.PullResponse{MaxOffset: pulls * perPull, NextBeginOffset: h.QueueOffset + perPull}
+			x.ReplyTo().Send(&remoting.Command{Header: head, Body: body})
+		})
+		var handled atomic.Int64
+		s.consumer(func(_ context.Context, m *Received) error {
+			if m.Offset%perPull == 5 {
+				time.Sleep(10 * time.Second)
+			}
+			if !bytes.Equal(m.Body, bodyAt(m.Offset)) {
+				t.Errorf("message %d has the body %q", m.Offset, m.Body)
+			}
+			clear(m.Body)
+			clear(append(m.Body, slices.Repeat([]byte("x"), 200)...))
+			if m.ID != "ID" || m.Property("x") != "y" {
+				t.Errorf("message %d has the properties %q", m.Offset, m.properties)
+			}
+			handled.Add(1)
+			return nil
+		}, Dialer(testport.Dialer(t)), RebalanceInterval(time.Minute))
+		time.Sleep(5 * time.Second)
+		if n := handled.Load(); n != pulls*(perPull-1) {
+			t.Errorf("%d messages are handled while %d handlers block, want %d", n, pulls, pulls*(perPull-1))
+		}
+		await(t, "the slow handlers return", func() bool { return handled.Load() == pulls*perPull })
 	})
-	runtime.KeepAlive(kept)
 }
 
 func allFreed[T any](pointers []weak.Pointer[T]) bool {
@@ -53,7 +113,7 @@ func allFreed[T any](pointers []weak.Pointer[T]) bool {
 
 func TestEachMessageOfAPullHasItsOwnSystemMap(t *testing.T) {
 	t.Parallel()
-	_, messages := pulledRun(t, patternFrom+3)
+	_, messages := pulledRun(t, patternFrom+3, 100)
 	for i, m := range messages {
 		if len(m.System) != 2 || m.System["TAGS"] != "A" || m.System["UNIQ_KEY"] != "ID" {
 			t.Errorf("message %d has the system properties %v", i, m.System)
