@@ -154,7 +154,7 @@ func (r brokerRequests) consumeDirectly(x *remoting.Exchange) (*remoting.Command
 	result := protocol.ConsumeDirectlyResult{AutoCommit: true, Order: r.c.cfg.orderly, ConsumeResult: protocol.ConsumedOK}
 	m, err := m.unpacked(r.c.cfg.pull.maxBody)
 	if err == nil {
-		err = errorOf(r.c.call(r.c.handlerCtx, r.c.handlers[m.Topic], []*Received{m}), 0)
+		err = errorOf(r.c.call(r.c.handlerCtx, new(handlerCall), r.c.handlers[m.Topic], []*Received{m}), 0)
 	}
 	if err != nil {
 		result.ConsumeResult, result.Remark = "CR_LATER", err.Error()

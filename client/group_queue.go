@@ -465,7 +465,7 @@ func (q *groupQueue) add(a *pullResult) {
 //
 // If the consumer has given up the queue or has reset its offset (q.offsetFrozen), the message no longer counts, and
 // finish does nothing.
-func (q *groupQueue) finish(t *task) {
+func (q *groupQueue) finish(t *task, now time.Time) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.offsetFrozen {
@@ -473,7 +473,7 @@ func (q *groupQueue) finish(t *task) {
 	}
 	t.done = true
 	t.m = nil
-	q.finishedAt = time.Now()
+	q.finishedAt = now
 	n := 0
 	for n < len(q.pending) && q.pending[n].done {
 		q.addBytesLocked(-q.pending[n].bytes)

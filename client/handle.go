@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime/debug"
+	"slices"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/parallel"
@@ -16,6 +17,13 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 	"github.com/goddard-mq/goddard/internal/wire/trace"
 )
+
+// handlerCall holds what one call of a handler needs, so that a call for one message takes one allocation.
+type handlerCall struct {
+	ctx      handlerContext
+	single   [1]*Received // the memory of a batch of one message
+	returned time.Time    // when the handler returned
+}
 
 // run calls the handler for the tasks and processes the results. It runs on a worker of the pool.
 //
@@ -29,6 +37,7 @@ func (c *Consumer) run(tasks []*task) {
 	if !q.begin() {
 		return
 	}
+	call := new(handlerCall)
 	perMessageResults := len(tasks) == 1
 	// The handler may call runtime.Goexit, as testing.T.FailNow does, and then only deferred functions still run. So
 	// the results are processed in a deferred function.
@@ -40,9 +49,9 @@ func (c *Consumer) run(tasks []*task) {
 			// queue next starts at the stored offset.
 
 		case c.cfg.orderly:
-			c.finishInOrder(q, tasks, perMessageResults)
+			c.finishInOrder(q, tasks, perMessageResults, call.returned)
 		default:
-			c.finish(q, tasks)
+			c.finish(q, tasks, call.returned)
 		}
 		if q.end() && c.handlerCtx.Err() == nil {
 			c.handOver(q)
@@ -53,15 +62,15 @@ func (c *Consumer) run(tasks []*task) {
 			c.rebalanceSoon()
 		}
 	}()
-	perMessageResults = c.handleTasks(q, tasks)
+	perMessageResults = c.handleTasks(call, q, tasks)
 }
 
 // handleTasks calls the handler with the messages of the tasks, and stores each message's result in its task.
 //
 // perMessageResults reports whether the results show which messages have failed. It is false if the handler has
 // returned a single error for several messages. Each of their tasks then holds that error.
-func (c *Consumer) handleTasks(q *groupQueue, tasks []*task) (perMessageResults bool) {
-	batch := make([]*Received, 0, len(tasks))
+func (c *Consumer) handleTasks(call *handlerCall, q *groupQueue, tasks []*task) (perMessageResults bool) {
+	batch := slices.Grow(call.single[:0], len(tasks))
 	for _, t := range tasks {
 		var m *Received
 		m, t.result = t.m.unpacked(c.cfg.pull.maxBody)
@@ -87,7 +96,7 @@ func (c *Consumer) handleTasks(q *groupQueue, tasks []*task) (perMessageResults 
 			}
 		}
 	}()
-	err = c.call(q.handlerCtx, tasks[0].subscription, batch)
+	err = c.call(q.handlerCtx, call, tasks[0].subscription, batch)
 	_, each := err.(BatchError)
 	return each || err == nil || len(batch) == 1
 }
@@ -97,8 +106,8 @@ var (
 	errExited = errors.New("handler called runtime.Goexit")
 )
 
-// call calls the handler of a subscription. A panic is logged and returned as an error.
-func (c *Consumer) call(ctx context.Context, s *subscription, batch []*Received) (err error) {
+// call calls the handler of a subscription. A panic is logged and returned as an error. The handlerCall must be new.
+func (c *Consumer) call(ctx context.Context, call *handlerCall, s *subscription, batch []*Received) (err error) {
 	for i, m := range batch {
 		batch[i] = c.cfg.cluster.shortNames(m)
 	}
@@ -113,9 +122,10 @@ func (c *Consumer) call(ctx context.Context, s *subscription, batch []*Received)
 		}
 	}
 	began := time.Now()
-	own := &handlerContext{parent: ctx, deadline: began.Add(c.cfg.handlerTimeout)}
-	defer own.end()
-	traced, handled := c.cfg.tracers.handleStart(own, batch)
+	call.ctx.parent = ctx
+	call.ctx.deadline = began.Add(c.cfg.handlerTimeout)
+	defer call.ctx.end()
+	traced, handled := c.cfg.tracers.handleStart(&call.ctx, batch)
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("%w: %v", errPanic, p)
@@ -125,7 +135,8 @@ func (c *Consumer) call(ctx context.Context, s *subscription, batch []*Received)
 		}
 		handled(err)
 		took := time.Since(began)
-		s.rates.addCall(began.Add(took), len(batch), err, took)
+		call.returned = began.Add(took)
+		s.rates.addCall(call.returned, len(batch), err, took)
 		// Do not record the result of a canceled handler in the message trace. Such a result does not show whether the
 		// message was processed.
 		if ctx.Err() == nil {
@@ -174,12 +185,12 @@ func (c *Consumer) logFailed(t *task) {
 
 // finish processes the handler's results in a consumer that is not orderly. It marks successful messages as done, and
 // sends failed messages back to the broker, which delivers them again later.
-func (c *Consumer) finish(q *groupQueue, tasks []*task) {
+func (c *Consumer) finish(q *groupQueue, tasks []*task, returned time.Time) {
 	var failed []*task
 	for _, t := range tasks {
 		switch {
 		case t.result == nil:
-			q.finish(t)
+			q.finish(t, returned)
 		case !c.canceled(t.result):
 			c.logFailed(t)
 			failed = append(failed, t)
@@ -202,7 +213,7 @@ func (c *Consumer) retry(q *groupQueue, t *task) {
 		return
 	}
 	c.findRetryQueue(t.m.Queue.Broker)
-	q.finish(t)
+	q.finish(t, time.Now())
 }
 
 // failedOnce increments the attempt count of the task's message. It changes a copy of the message, because the
@@ -216,10 +227,10 @@ func (t *task) failedOnce() {
 
 // finishInOrder processes the handler's results in an orderly consumer. The first failed message and all messages after
 // it are put back at the front of the consumer's local task queue, so that they are handled again in the same order.
-func (c *Consumer) finishInOrder(q *groupQueue, tasks []*task, perMessageResults bool) {
+func (c *Consumer) finishInOrder(q *groupQueue, tasks []*task, perMessageResults bool, returned time.Time) {
 	for i, t := range tasks {
 		if t.result == nil {
-			q.finish(t)
+			q.finish(t, returned)
 			continue
 		}
 		rest := tasks[i:]
@@ -250,7 +261,7 @@ func (c *Consumer) finishInOrder(q *groupQueue, tasks []*task, perMessageResults
 					"id", t.m.ID, "err", err)
 				break
 			}
-			q.finish(t)
+			q.finish(t, time.Now())
 			rest = rest[1:]
 			delay = 0
 		}

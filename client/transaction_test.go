@@ -339,7 +339,7 @@ func TestPanicsAreLoggedByDefault(t *testing.T) {
 		}
 		consumer := Consumer{cfg: c, s: &session{cfg: c.cluster}}
 		handler := &subscription{rates: new(rates), handler: func(context.Context, []*Received) error { panic("on purpose") }}
-		if err := consumer.call(t.Context(), handler, []*Received{{ID: "m"}}); !errors.Is(err, errPanic) {
+		if err := consumer.call(t.Context(), new(handlerCall), handler, []*Received{{ID: "m"}}); !errors.Is(err, errPanic) {
 			t.Errorf("handler: %v", err)
 		}
 	}
