@@ -27,7 +27,6 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
-	"github.com/goddard-mq/goddard/internal/wire/multisend"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -41,6 +40,9 @@ type asyncCall struct {
 	// finished is nil for SendAsync. For Send, it has room for the result.
 	finished chan finishedCall
 }
+
+// async reports whether the call is one of SendAsync.
+func (c *asyncCall) async() bool { return c.finished == nil }
 
 // finishedCall is a call with its result.
 type finishedCall struct {
@@ -62,7 +64,7 @@ func (p *Producer) completeAll(calls []finishedCall) {
 	async := calls[:0]
 	for i := range calls {
 		c := &calls[i]
-		if c.finished != nil {
+		if !c.async() {
 			c.finished <- *c
 			continue
 		}
@@ -115,8 +117,7 @@ type asyncSend struct {
 	attemptDeadline time.Time
 	result          SendResult
 	noWait          bool // a copy of Message.NoWait
-	alone           bool // whether the message must not be merged with others
-	mergedSize      int  // the number of bytes that the message takes in a merged request
+	mergedSize      int  // the number of bytes that the message takes in a merged request, or unmergeable
 	// anyQueue is true if round robin chooses the queue, and not a sharding key or deduplication.
 	anyQueue bool
 	turn     uint32 // the turn of round robin that has chosen the queue
@@ -153,13 +154,25 @@ func newAsyncSend() *asyncSend {
 // If sendUnbatched returns an error, the caller must report that error. Otherwise the send will report its own result,
 // by calling Producer.complete.
 func (p *Producer) sendUnbatched(c asyncCall, m *Message) *Error {
-	a := newAsyncSend()
 	now := time.Now()
-	o := &a.out
-	if err := p.cfg.encode(o, m, now); err != nil {
+	var buffer [usualPropertyBytes]byte
+	e, properties, err := p.cfg.encode(m, now, buffer[:])
+	if err != nil {
 		return invalid(opSend(m), err)
 	}
-	o.async = c.finished == nil
+	topic := p.cfg.cluster.fullName(m.Topic)
+	size := mergedSize(properties, e.body)
+	if m.ShardingKey == "" {
+		s := mergedSend{call: c, content: e, begin: now}
+		if p.merger.extendBurst(topic, &s, properties, size, m.NoWait) {
+			return nil
+		}
+	}
+	a := newAsyncSend()
+	o := &a.out
+	p.cfg.prepare(o, topic, &e, properties, now)
+	o.keys = append(o.keys[:0], m.Keys...)
+	o.async = c.async()
 	r, ok := p.s.routes.Cached(o.topic)
 	// SendAsync must not block here, so use a separate goroutine if choosing the queue may block. It may block in a
 	// request for the topic's route, or in the application's SelectQueue function.
@@ -178,10 +191,7 @@ func (p *Producer) sendUnbatched(c asyncCall, m *Message) *Error {
 	a.noWait = m.NoWait
 	a.trip.begin = now
 	a.anyQueue = m.ShardingKey == "" && !r.Dedup
-	a.setMergedSize()
-	if a.anyQueue && p.merger.extendBurst(a) {
-		return nil
-	}
+	a.mergedSize = size
 	a.attemptDeadline = a.chooseQueue(m, now)
 	if !a.begin(now) {
 		a.resumeUnsent()
@@ -210,12 +220,7 @@ func (a *asyncSend) chooseQueue(m *Message, now time.Time) time.Time {
 	}
 	a.turn = p.rotation.unusedTurn(r.Topic, len(r.Write))
 	a.queue = p.pickAt(a.turn, r, nil)
-	return a.tryDeadline()
-}
-
-// tryDeadline returns the deadline of the first attempt, for a message that may be retried at any broker.
-func (a *asyncSend) tryDeadline() time.Time {
-	return a.p.tryDeadline(a.trip.begin, a.deadline, a.route, nil, a.queue.Broker, a.p.cfg.retriesOf(&a.out))
+	return p.tryDeadline(now, a.deadline, r, nil, a.queue.Broker, p.cfg.retriesOf(o))
 }
 
 // begin starts the first attempt to send the message, without blocking. It returns false if the attempt cannot start at
@@ -259,14 +264,6 @@ func (a *asyncSend) writeAlone() {
 	a.dropRef()
 }
 
-// setMergedSize sets a.mergedSize, and sets a.alone if the message cannot be merged. A large message stays alone,
-// because a busy broker lets it wait for room only in a request of its own.
-func (a *asyncSend) setMergedSize() {
-	m := multisend.Message{Properties: a.out.header.Properties, Body: a.out.body}
-	a.mergedSize = m.Size()
-	a.alone = a.mergedSize > multisend.BaseBytes || !m.Mergeable()
-}
-
 // answered is the callback that receives the response to the message, or the error of its request. It must not block.
 // resp is valid only during the call.
 func (a *asyncSend) answered(resp *remoting.Command, err error) {
@@ -304,7 +301,7 @@ func (a *asyncSend) setResult(resp *remoting.Command, h *protocol.SendResponse, 
 
 // repeatAlone sends a message again that the broker has declined as part of a merged request. This uses up no retry.
 func (a *asyncSend) repeatAlone() {
-	a.alone = true
+	a.mergedSize = unmergeable
 	if !a.begin(time.Now()) {
 		a.resumeUnsent()
 	}
@@ -332,7 +329,7 @@ func (a *asyncSend) dropRef() {
 // release clears the asyncSend for the next message, but keeps its buffers.
 func (a *asyncSend) release() {
 	properties := a.out.header.Properties
-	keys := a.out.keys
+	keys := a.out.keys[:0]
 	onAnswer := a.onAnswer
 	*a = asyncSend{}
 	a.out.header.Properties = properties

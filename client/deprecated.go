@@ -79,8 +79,11 @@ func (c *producerConfig) checkAsyncRetries() error {
 }
 
 // retriesOf returns how many times the sending of o is retried.
-func (c *producerConfig) retriesOf(o *outgoing) int {
-	if o.async && c.asyncRetries != nil {
+func (c *producerConfig) retriesOf(o *outgoing) int { return c.retriesFor(o.async) }
+
+// retriesFor returns how many times a call of SendAsync, or any other send, is retried.
+func (c *producerConfig) retriesFor(async bool) int {
+	if async && c.asyncRetries != nil {
 		return *c.asyncRetries
 	}
 	return c.retries

@@ -107,16 +107,16 @@ func (m *merger) add(a *asyncSend) bool {
 	return true
 }
 
-// extendBurst adds a message that may go to any queue to the current burst of its topic. It returns false if there is
-// none that can take the message. The caller must then choose a queue.
-func (m *merger) extendBurst(a *asyncSend) bool {
-	if !m.offered.Load() || a.call.ctx.Err() != nil {
+// extendBurst adds a message without a sharding key to the current burst of its topic. size is its mergedSize. The
+// result is false if there is no burst that can take the message. The caller must then choose a queue.
+func (m *merger) extendBurst(topic string, s *mergedSend, properties []byte, size int, noWait bool) bool {
+	if !m.offered.Load() || s.call.ctx.Err() != nil {
 		return false
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	box := m.outboxes[a.out.topic]
-	return box != nil && box.extendBurst(a)
+	box := m.outboxes[topic]
+	return box != nil && box.extendBurst(s, properties, size, noWait)
 }
 
 // busy reports whether some messages may not have been written to their connections yet.

@@ -6,6 +6,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -14,7 +15,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/multisend"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
-	"github.com/goddard-mq/goddard/internal/wire/trace"
 )
 
 // mergedRequest is a request that collects the messages of several sends, and then waits for its response. Only the
@@ -48,14 +48,40 @@ var mergedSendsPool = sync.Pool{New: func() any { return new(mergedSends) }}
 
 // mergedSend holds the parts of an asyncSend that differ between the messages of a request.
 type mergedSend struct {
-	call     asyncCall
-	message  multisend.Message
-	id       string
-	events   []trace.Event
-	begin    time.Time
-	timeout  time.Duration // the length of the first attempt
-	selected bool          // whether a sharding key has selected the queue
-	detached bool          // whether the send has left the request
+	call asyncCall
+	content
+	begin   time.Time
+	timeout time.Duration // the length of the first attempt
+	queueID int32
+	// The properties of the message are mergedSends.properties[propertiesFrom:propertiesTo].
+	propertiesFrom, propertiesTo int32
+	selected                     bool // whether a sharding key has selected the queue
+	detached                     bool // whether the send has left the request
+}
+
+// merged returns the parts of a that a request keeps. mergedRequest.detach does the reverse.
+func (a *asyncSend) merged() mergedSend {
+	o := &a.out
+	return mergedSend{
+		call:     a.call,
+		content:  content{id: o.id, body: o.body, sysFlag: o.header.SysFlag, flag: o.header.Flag, events: o.events},
+		begin:    a.trip.begin,
+		timeout:  a.attemptDeadline.Sub(a.trip.begin),
+		queueID:  int32(a.queue.ID),
+		selected: a.selected != Queue{},
+	}
+}
+
+// keep appends a message, and copies its properties.
+func (m *mergedSends) keep(s *mergedSend, properties []byte) {
+	s.propertiesFrom = int32(len(m.properties))
+	m.properties = append(m.properties, properties...)
+	s.propertiesTo = int32(len(m.properties))
+	m.sends = append(m.sends, *s)
+}
+
+func (m *mergedSends) propertiesOf(s *mergedSend) []byte {
+	return m.properties[s.propertiesFrom:s.propertiesTo]
 }
 
 func (s *mergedSend) deadline() time.Time { return s.begin.Add(s.timeout) }
@@ -69,48 +95,38 @@ type mergeBuffer struct {
 
 var mergeBuffers = sync.Pool{New: func() any { return new(mergeBuffer) }}
 
-// accepts reports whether a message for the same broker and connection can join the request.
-func (r *mergedRequest) accepts(a *asyncSend) bool {
-	// Do not mix messages with and without NoWait. All messages of a request share one response, so those with NoWait
-	// could have to wait until the others are flushed to disk.
-	return !a.alone && a.mergedSize <= r.room && a.route == r.first.route && a.noWait == r.first.noWait
+// unmergeable is the size of a message that needs a request of its own. No request has that much room.
+const unmergeable = math.MaxInt
+
+// mergedSize returns the number of bytes that a message takes in a merged request, or unmergeable. A large message stays
+// alone, because a busy broker lets it wait for room only in a request of its own.
+func mergedSize(properties, body []byte) int {
+	m := multisend.Message{Properties: properties, Body: body}
+	if m.Size() > multisend.BaseBytes || !m.Mergeable() {
+		return unmergeable
+	}
+	return m.Size()
 }
 
-// add adds a further message to the request, and releases a.
-func (r *mergedRequest) add(a *asyncSend) {
+// accepts reports whether a message for the same route, broker and connection can join the request.
+func (r *mergedRequest) accepts(size int, noWait bool) bool {
+	// Do not mix messages with and without NoWait. All messages of a request share one response, so those with NoWait
+	// could have to wait until the others are flushed to disk.
+	return size <= r.room && noWait == r.first.noWait
+}
+
+// add adds a further message to the request. size is its mergedSize.
+func (r *mergedRequest) add(s *mergedSend, properties []byte, size int) {
 	if r.mergedSends == nil {
 		r.mergedSends = mergedSendsPool.Get().(*mergedSends)
-		r.keep(r.first)
+		first := r.first.merged()
+		r.keep(&first, r.first.out.header.Properties)
 	}
-	r.keep(a)
-	r.room -= a.mergedSize
+	r.keep(s, properties)
+	r.room -= size
 	if len(r.sends) == multisend.MaxMessages {
 		r.room = 0
 	}
-	a.release()
-}
-
-// keep appends the message of a to r.sends. mergedRequest.detach does the reverse.
-func (r *mergedRequest) keep(a *asyncSend) {
-	h := &a.out.header
-	from := len(r.properties)
-	r.properties = append(r.properties, h.Properties...)
-	r.sends = append(r.sends, mergedSend{
-		call: a.call,
-		message: multisend.Message{
-			QueueID:       int32(a.queue.ID),
-			SysFlag:       h.SysFlag,
-			Flag:          h.Flag,
-			BornTimestamp: h.BornTimestamp,
-			Properties:    r.properties[from:],
-			Body:          a.out.body,
-		},
-		id:       a.out.id,
-		events:   a.out.events,
-		begin:    a.trip.begin,
-		timeout:  a.attemptDeadline.Sub(a.trip.begin),
-		selected: a.selected != Queue{},
-	})
 }
 
 // detach removes a message from the request, and returns it as a send that waits only for its outcome. The caller must
@@ -123,23 +139,13 @@ func (r *mergedRequest) detach(s *mergedSend) *asyncSend {
 	a.call = s.call
 	a.route = first.route
 	a.firstAttempt = first.firstAttempt
-	a.queue.ID = int(s.message.QueueID)
+	a.queue.ID = int(s.queueID)
 	a.trip.begin = s.begin
 	a.deadline = s.begin.Add(a.p.cfg.sendTimeout)
 	a.attemptDeadline = s.deadline()
 	a.refs.Store(1)
-	a.out = outgoing{
-		topic:  first.out.topic,
-		code:   first.out.code,
-		header: a.p.cfg.header(first.out.topic, s.begin),
-		id:     s.id,
-		body:   s.message.Body,
-		events: s.events,
-		async:  s.call.finished == nil,
-	}
-	a.out.header.SysFlag = s.message.SysFlag
-	a.out.header.Flag = s.message.Flag
-	a.out.header.Properties = slices.Clone(s.message.Properties)
+	a.p.cfg.prepare(&a.out, first.out.topic, &s.content, r.propertiesOf(s), s.begin)
+	a.out.async = s.call.async()
 	if s.selected {
 		a.selected = a.queue
 	} else if a.route.Dedup {
@@ -170,7 +176,14 @@ func (r *mergedRequest) write() {
 	deadline := first.attemptDeadline
 	for i := range r.sends {
 		s := &r.sends[i]
-		buffer.body = multisend.AppendMessage(buffer.body, &s.message)
+		buffer.body = multisend.AppendMessage(buffer.body, &multisend.Message{
+			QueueID:       s.queueID,
+			SysFlag:       s.sysFlag,
+			Flag:          s.flag,
+			BornTimestamp: s.begin.UnixMilli(),
+			Properties:    r.propertiesOf(s),
+			Body:          s.body,
+		})
 		if own := s.deadline(); own.After(deadline) {
 			deadline = own
 		}

@@ -10,11 +10,15 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/multisend"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -78,6 +82,65 @@ func TestBurstDoesNotOvertakeAnUnmergedMessage(t *testing.T) {
 		if sent := s.brokers["a"].sentBodies(); sent != "[[0 1] [2] [3 4]]" {
 			t.Errorf("requests: %s", sent)
 		}
+	})
+}
+
+// Only the first message of a burst looks up the route and the time limit. The others are still checked and encoded one
+// by one.
+func TestMessagesOfABurstKeepTheirOwnContent(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s := newScripted(t, "a")
+		messages := numberedMessages(5)
+		messages[1].Keys = []string{"order-1"}
+		messages[2].Properties = map[string]string{"long": strings.Repeat("v", 2*usualPropertyBytes)}
+		messages[3].Tag = "bad||tag"
+		messages[4].Body = bytes.Repeat([]byte("compressed"), 1000)
+		messages[4].Flag = 7
+		outcomes := sendBurst(t, mergingProducer(t, s), messages...)
+		if outcomes[3].err == nil {
+			t.Error("the message with the bad tag is accepted")
+		}
+		parts := partsOf(s.brokers["a"].requests(protocol.SendMessages)[0])
+		if len(parts) != 4 {
+			t.Fatalf("the request has %d messages, want 4", len(parts))
+		}
+		for at, i := range []int{0, 1, 2, 4} {
+			got, want := parts[at], messages[i]
+			body, err := message.Decompress(got.Body, got.SysFlag, len(want.Body))
+			if err != nil || !bytes.Equal(body, want.Body) || got.Flag != want.Flag || got.QueueID != parts[0].QueueID ||
+				!bytes.Equal(got.Properties, appendProperties(nil, want, outcomes[i].ID)) {
+				t.Errorf("message %d is sent as %+v: %v", i, got, err)
+			}
+		}
+	})
+}
+
+// A send with retries leaves time for them, and one without does not.
+func TestMessagesOfABurstKeepTheirOwnTimeLimits(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s := newScripted(t, "a", "b")
+		p := mergingProducer(t, s, SendTimeout(10*time.Second), TryTimeout(time.Second), AsyncSendRetries(0))
+		s.all(protocol.SendMessages, silence)
+		var wait sync.WaitGroup
+		Burst(t, p, func() {
+			began := time.Now()
+			expect := func(took time.Duration, want error) func(SendResult, error) {
+				return func(_ SendResult, err error) {
+					if !errors.Is(err, want) || time.Since(began).Truncate(time.Second) != took {
+						t.Errorf("%v after %s, want %v after %s", err, time.Since(began), want, took)
+					}
+				}
+			}
+			for range 2 {
+				p.SendAsync(t.Context(), hello(), expect(10*time.Second, CodeTimeout))
+			}
+			for range 2 {
+				wait.Go(func() { expect(time.Second, nil)(p.Send(t.Context(), hello())) })
+			}
+			synctest.Wait()
+		})
+		wait.Wait()
+		flush(t, p)
 	})
 }
 

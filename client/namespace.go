@@ -18,7 +18,7 @@ func Namespace(name string) Option {
 // fullName adds the client's namespace to the name of a topic or group. For example, "orders" becomes "test%orders",
 // the name that brokers use. Predefined groups, which exist on every broker, get no namespace.
 func (c *clusterConfig) fullName(name string) string {
-	if protocol.IsPredefinedGroup(name) {
+	if c.namespace == "" || protocol.IsPredefinedGroup(name) {
 		return name
 	}
 	return protocol.WrapNamespace(c.namespace, name)

@@ -3,7 +3,11 @@
 
 package client
 
-import "github.com/goddard-mq/goddard/internal/transport/remoting"
+import (
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+)
 
 // outbox collects the messages for one topic into requests, until the merger writes them. A topic gets its outbox when
 // one of its brokers first announces that it accepts merged requests.
@@ -27,24 +31,27 @@ type offer struct {
 }
 
 // burst describes the messages of a request that may go to any queue. They all follow the first one to its queue. So
-// the queue and the connection are looked up only once, and storing and pulling the messages takes fewer operations.
+// only the first one needs an asyncSend, a route, a queue, a connection and a time limit, and storing and pulling the
+// messages takes fewer operations.
 type burst struct {
 	request *mergedRequest // nil if there is no burst
-	queue   Queue
-	turn    uint32 // the turn of round robin that has chosen the queue
-	extra   int    // the number of messages after the first
+	queueID int32
+	timeout time.Duration // the length of the first attempt
+	retries int           // the number of retries, on which the timeout depends
+	turn    uint32        // the turn of round robin that has chosen the queue
+	extra   int           // the number of messages after the first
 }
 
 // add queues a message whose queue and connection are chosen. The caller must not use a afterwards.
 func (b *outbox) add(a *asyncSend) {
 	r := b.open[a.queue.Broker]
-	joins := r != nil && r.first.trip.conn == a.trip.conn && r.accepts(a)
+	joins := r != nil && r.first.trip.conn == a.trip.conn && r.first.route == a.route && r.accepts(a.mergedSize, a.noWait)
 	if !joins {
 		if r != nil {
 			r.room = 0 // A later message in r would overtake a.
 		}
 		r = &mergedRequest{box: b, first: a}
-		if offer := b.offers[a.queue.Broker]; offer.conn == a.trip.conn.ID() && !a.alone {
+		if offer := b.offers[a.queue.Broker]; offer.conn == a.trip.conn.ID() && a.mergedSize != unmergeable {
 			r.room = offer.bytes - a.mergedSize
 		}
 		b.open[a.queue.Broker] = r
@@ -52,24 +59,32 @@ func (b *outbox) add(a *asyncSend) {
 	}
 	if a.anyQueue && r.room > 0 {
 		b.endBurst()
-		b.burst = burst{request: r, queue: a.queue, turn: a.turn}
+		b.burst = burst{
+			request: r,
+			queueID: int32(a.queue.ID),
+			timeout: a.attemptDeadline.Sub(a.trip.begin),
+			retries: a.p.cfg.retriesOf(&a.out),
+			turn:    a.turn,
+		}
 	}
 	if joins {
-		r.add(a)
+		s := a.merged()
+		r.add(&s, a.out.header.Properties, a.mergedSize)
+		a.release()
 	}
 }
 
 // extendBurst adds a message that has no queue yet to the current burst, if it fits. It reports whether it did.
-func (b *outbox) extendBurst(a *asyncSend) bool {
+func (b *outbox) extendBurst(s *mergedSend, properties []byte, size int, noWait bool) bool {
 	r := b.burst.request
-	if r == nil || !r.accepts(a) {
+	if r == nil || !r.accepts(size, noWait) || r.first.p.cfg.retriesFor(s.call.async()) != b.burst.retries {
 		b.endBurst()
 		return false
 	}
-	a.queue = b.burst.queue
-	a.attemptDeadline = a.tryDeadline()
+	s.queueID = b.burst.queueID
+	s.timeout = b.burst.timeout
 	b.burst.extra++
-	r.add(a)
+	r.add(s, properties, size)
 	return true
 }
 

@@ -130,44 +130,68 @@ func illegal(m *Message, format string, a ...any) error {
 
 // outgoing returns m in encoded form, ready to send. It validates m, and compresses a large body.
 func (c *producerConfig) outgoing(m *Message, now time.Time) (*outgoing, error) {
-	o := new(outgoing)
-	if err := c.encode(o, m, now); err != nil {
+	var buffer [usualPropertyBytes]byte
+	e, properties, err := c.encode(m, now, buffer[:])
+	if err != nil {
 		return nil, err
 	}
+	o := &outgoing{keys: slices.Clone(m.Keys)}
+	c.prepare(o, c.cluster.fullName(m.Topic), &e, properties, now)
 	return o, nil
 }
 
-// encode validates m and writes its encoded form to o. It compresses a large body. o must be empty, but may bring
-// buffers for keys and properties from an earlier message, which encode reuses.
-//
-// o may share the memory of m.Body, so the body must not change while o is in use. The other fields of m are copied.
-func (c *producerConfig) encode(o *outgoing, m *Message, now time.Time) error {
+// usualPropertyBytes is the size of a buffer that has room for the properties of most messages.
+const usualPropertyBytes = 512
+
+// content is the part of an encoded message that does not depend on its topic. The encoded properties are passed
+// separately, so that they can stay on the caller's stack.
+type content struct {
+	id      string
+	body    []byte // may be the memory of Message.Body, which must not change while the content is in use
+	sysFlag int32
+	flag    int32
+	events  []trace.Event
+}
+
+// encode validates m and returns its encoded form. It compresses a large body. The properties are in the memory of
+// buffer if they fit.
+func (c *producerConfig) encode(m *Message, now time.Time, buffer []byte) (e content, properties []byte, err error) {
 	if err := c.checkMessage(m); err != nil {
-		return err
+		return e, nil, err
 	}
-	properties := slices.Grow(o.header.Properties[:0], propertyBytes(m))
-	o.id = string(message.AppendUniqueIDAt(properties, now))
-	o.topic = c.cluster.fullName(m.Topic)
-	o.code = protocol.SendMessageV2
-	o.body = m.Body
-	o.keys = append(o.keys[:0], m.Keys...)
-	o.header = c.header(o.topic, now)
-	o.header.Flag = m.Flag
+	properties = slices.Grow(buffer[:0], propertyBytes(m))
+	e.id = string(message.AppendUniqueIDAt(properties, now))
+	e.body = m.Body
+	e.flag = m.Flag
 	if c.traceTopic != "" {
-		o.events = []trace.Event{sendEvent(m, o.id)}
+		e.events = []trace.Event{sendEvent(m, e.id)}
 	}
-	o.header.Properties = appendProperties(properties, m, o.id)
 	if len(m.Body) >= c.compressOver {
 		packed, err := message.Compress(m.Body, int32(c.compression))
 		if err != nil {
-			return fmt.Errorf("compress the body: %w", err)
+			return e, nil, fmt.Errorf("compress the body: %w", err)
 		}
 		if len(packed) < len(m.Body) {
-			o.body = packed
-			o.header.SysFlag = message.FlagCompressed | int32(c.compression)
+			e.body = packed
+			e.sysFlag = message.FlagCompressed | int32(c.compression)
 		}
 	}
-	return nil
+	return e, appendProperties(properties, m, e.id), nil
+}
+
+// prepare makes o the request for one encoded message. topic includes the namespace. o must be empty, but may bring a
+// buffer for the properties from an earlier message, into which prepare copies them.
+func (c *producerConfig) prepare(o *outgoing, topic string, e *content, properties []byte, born time.Time) {
+	own := append(o.header.Properties[:0], properties...)
+	o.topic = topic
+	o.id = e.id
+	o.code = protocol.SendMessageV2
+	o.body = e.body
+	o.events = e.events
+	o.header = c.header(topic, born)
+	o.header.SysFlag = e.sysFlag
+	o.header.Flag = e.flag
+	o.header.Properties = own
 }
 
 func (c *producerConfig) header(topic string, now time.Time) protocol.SendRequest {

@@ -15,7 +15,7 @@ import (
 // hasSeparator reports whether text contains the byte 0x01 or 0x02. These bytes separate the names and values of
 // encoded properties.
 func hasSeparator(text string) bool {
-	return strings.IndexByte(text, '\x01') >= 0 || strings.IndexByte(text, '\x02') >= 0
+	return text != "" && (strings.IndexByte(text, '\x01') >= 0 || strings.IndexByte(text, '\x02') >= 0)
 }
 
 // checkProperties returns an error if m has an invalid key, tag, sharding key or property.
@@ -33,6 +33,9 @@ func checkProperties(m *Message) error {
 	}
 	if hasSeparator(m.ShardingKey) {
 		return fmt.Errorf("sharding key %q contains the byte 0x01 or 0x02", m.ShardingKey)
+	}
+	if len(m.Properties) == 0 {
+		return nil // Even a range over an empty map takes time.
 	}
 	for name, value := range m.Properties {
 		switch {
