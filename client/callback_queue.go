@@ -12,9 +12,11 @@ import (
 // the other callbacks, yet the queue usually needs only a few goroutines.
 //
 // A goroutine runs one callback after another until the queue is empty. Before each callback, it makes sure that a
-// second goroutine has been started for the callbacks that are still waiting:
-//   - If the callbacks are fast, the first goroutine finishes them all. The second finds the queue empty, and ends.
+// second goroutine is on its way to the callbacks that are still waiting:
+//   - If the callbacks are fast, the first goroutine finishes them all, and the second finds the queue empty.
 //   - If a callback blocks, the second goroutine runs the waiting callbacks in the same way, and may start a third.
+//
+// A new goroutine has to grow its stack, which costs more than many callbacks. So some sleep while the queue is empty.
 type callbackQueue struct {
 	report func(finishedCall)
 
@@ -22,12 +24,25 @@ type callbackQueue struct {
 	mu    sync.Mutex
 	calls []finishedCall
 	next  int // the index of the first call whose callback has not started
-	// starting is true from the statement "go q.work()" until the new goroutine begins to run.
+	// starting is true from starting or waking a goroutine until that goroutine begins to run.
 	starting bool
+	sleeping int       // the number of goroutines that wait for a signal on wake
+	wake     sync.Cond // on mu
+	closed   bool      // whether goroutines must end instead of sleeping
 }
 
-// maxIdleCallbacks limits the capacity that an empty callbackQueue keeps.
-const maxIdleCallbacks = 2048
+const (
+	// maxIdleCallbacks limits the capacity that an empty callbackQueue keeps.
+	maxIdleCallbacks = 2048
+	// maxSleeping is the number of goroutines that an empty callbackQueue keeps. Fast callbacks need no more.
+	maxSleeping = 2
+)
+
+func newCallbackQueue(report func(finishedCall)) *callbackQueue {
+	q := &callbackQueue{report: report}
+	q.wake.L = &q.mu
+	return q
+}
 
 // add appends the callbacks of finished sends to the queue. It does not block.
 func (q *callbackQueue) add(calls ...finishedCall) {
@@ -37,36 +52,57 @@ func (q *callbackQueue) add(calls ...finishedCall) {
 		q.next = 0
 	}
 	q.calls = append(q.calls, calls...)
-	q.unlockAndStartGoroutine()
+	q.wakeLocked()
+	q.mu.Unlock()
 }
 
-// unlockAndStartGoroutine unlocks q.mu. If callbacks are waiting, it starts a new goroutine to run them, because all
-// existing goroutines may be blocked in callbacks.
+// wakeLocked wakes or starts a goroutine if callbacks are waiting, because all running ones may be blocked in callbacks.
 //
 // If a goroutine is already starting (q.starting), no second one is needed. That goroutine will find the callbacks.
-func (q *callbackQueue) unlockAndStartGoroutine() {
-	start := q.next < len(q.calls) && !q.starting
-	q.starting = q.starting || start
-	q.mu.Unlock()
-	if start {
-		go q.work()
+func (q *callbackQueue) wakeLocked() {
+	if q.next == len(q.calls) || q.starting {
+		return
 	}
+	q.starting = true
+	if q.sleeping == 0 {
+		go q.work()
+		return
+	}
+	q.sleeping--
+	q.wake.Signal()
 }
 
 func (q *callbackQueue) work() {
 	q.mu.Lock()
-	q.starting = false
-	for q.next < len(q.calls) {
-		c := q.calls[q.next]
-		q.next++
-		q.unlockAndStartGoroutine()
-		q.report(c)
-		q.mu.Lock()
-	}
-	q.calls = emptied(q.calls)
-	q.next = 0
-	if cap(q.calls) > maxIdleCallbacks {
-		q.calls = nil
+	for {
+		q.starting = false
+		for q.next < len(q.calls) {
+			c := q.calls[q.next]
+			q.next++
+			q.wakeLocked()
+			q.mu.Unlock()
+			q.report(c)
+			q.mu.Lock()
+		}
+		q.calls = emptied(q.calls)
+		q.next = 0
+		if cap(q.calls) > maxIdleCallbacks {
+			q.calls = nil
+		}
+		if q.closed || q.sleeping == maxSleeping {
+			break
+		}
+		q.sleeping++
+		q.wake.Wait()
 	}
 	q.mu.Unlock()
+}
+
+// close ends the sleeping goroutines. Later callbacks still run, on new goroutines.
+func (q *callbackQueue) close() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.closed = true
+	q.sleeping = 0
+	q.wake.Broadcast()
 }

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -199,4 +200,32 @@ func TestCallbackQueueThatIsNeverEmptyStaysSmall(t *testing.T) {
 		}
 		q.next++
 	}
+}
+
+func TestCallbackQueueKeepsFewGoroutinesUntilItIsClosed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) { // The test fails if a goroutine is left at its end.
+		var running atomic.Int64
+		q := newCallbackQueue(func(finishedCall) {
+			running.Add(1)
+			time.Sleep(time.Second)
+			running.Add(-1)
+		})
+		for round, sleeping := range []int{maxSleeping, maxSleeping, 0} {
+			if sleeping == 0 {
+				q.close()
+			}
+			q.add(make([]finishedCall, 10)...)
+			synctest.Wait()
+			if n := running.Load(); n != 10 {
+				t.Errorf("round %d: %d of 10 callbacks run", round, n)
+			}
+			time.Sleep(time.Minute)
+			q.mu.Lock()
+			if q.sleeping != sleeping {
+				t.Errorf("round %d: %d goroutines sleep, want %d", round, q.sleeping, sleeping)
+			}
+			q.mu.Unlock()
+		}
+	})
 }

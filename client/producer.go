@@ -43,16 +43,16 @@ type Producer struct {
 	// Producer.merger, which writes those itself.
 	flusher flusher
 	// callbacks runs the callback that the application has passed to SendAsync, once that send has a result.
-	callbacks callbackQueue
+	callbacks *callbackQueue
 	// waitingSends counts the calls of Send and SendTo that are in progress, except those whose messages the option
 	// Linger has put into a batch. When the count is at least the constant mergeSendsFrom, Send may combine several
 	// messages into one request.
 	waitingSends atomic.Int32
 
-	// mu guards the closed flag. A send holds mu for reading while it adds itself to the WaitGroup, so that no send can
-	// start after Close has begun to wait.
+	// Close sets closed while it holds mu. A send holds mu for reading while it adds itself to the WaitGroup, so that no
+	// send can start after Close has begun to wait.
 	mu     sync.RWMutex
-	closed bool
+	closed atomic.Bool
 	sends  sync.WaitGroup
 }
 
@@ -111,7 +111,7 @@ func newProducer(cfg producerConfig) (*Producer, error) {
 		inFlight: newInFlight(cfg.inFlight),
 		recent:   newRecentQueues(cfg.cluster.routeRefresh),
 	}
-	p.callbacks.report = p.report
+	p.callbacks = newCallbackQueue(p.report)
 	if cfg.linger > 0 {
 		p.batches = &openBatches{p: p, byKey: map[batchKey]*openBatch{}}
 	}
@@ -124,13 +124,13 @@ func newProducer(cfg producerConfig) (*Producer, error) {
 // After Close, all methods that need a server fail with [ErrClosed]. Close always returns nil.
 func (p *Producer) Close() error {
 	p.mu.Lock()
-	closed := p.closed
-	p.closed = true
+	closed := p.closed.Swap(true)
 	p.mu.Unlock()
 	p.batches.close()
 	p.sends.Wait()
 	<-p.inFlight.flushed()
 	if !closed {
+		p.callbacks.close()
 		p.checks.close()
 		p.tracer.close()
 		p.s.close()
@@ -152,10 +152,11 @@ func (p *Producer) beginSend(op string) (end func(), err error) {
 func (p *Producer) register() bool {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
-	if !p.closed {
-		p.sends.Add(1)
+	if p.closed.Load() {
+		return false
 	}
-	return !p.closed
+	p.sends.Add(1)
+	return true
 }
 
 // closedError returns the error for sending m with a closed producer. If m is also invalid, it returns the validation

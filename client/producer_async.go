@@ -50,13 +50,17 @@ func (p *Producer) SendAsync(ctx context.Context, m *Message, done func(SendResu
 // Once Close has begun, beginAsync refuses the message. For a message that was accepted, Close waits until its callback
 // has returned.
 func (p *Producer) beginAsync(c asyncCall, m *Message) *Error {
+	if p.closed.Load() {
+		return p.closedError(m)
+	}
+	if !p.lingers(m) {
+		// Close waits for this call, because p.inFlight has counted it before the check above.
+		return p.sendUnbatched(c, m)
+	}
 	if !p.register() {
 		return p.closedError(m)
 	}
 	defer p.sends.Done()
-	if !p.lingers(m) {
-		return p.sendUnbatched(c, m)
-	}
 	_, _, failed := p.batches.add(c.ctx, m, &c)
 	return failed
 }
