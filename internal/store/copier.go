@@ -264,7 +264,7 @@ func checkCopy(pos int64, b []byte, fileSize int64, derived *summarizedRecord, r
 	case blank:
 		return int(n), nil
 	}
-	if _, err := message.DecodeRecord(b[:n], rec, derived == nil); err != nil {
+	if _, err := message.DecodeRecord(b[:n], rec, true); err != nil {
 		return 0, err
 	}
 	if rec.PhysicalOffset != pos {

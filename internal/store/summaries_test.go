@@ -230,3 +230,18 @@ func FuzzAppendSummarized(f *testing.F) {
 		}
 	})
 }
+
+// A body can be damaged in the master's memory before its summary is built.
+func TestSummaryDoesNotHideDamagedBody(t *testing.T) {
+	t.Parallel()
+	master := summarizing(t, small("/store"), on(faultfs.NewDisk()))
+	put(t, master, msg("T", 0, "the body"))
+	log := logOf(t, master)
+	log[bytes.Index(log, []byte("the body"))] ^= 1
+	var builder summary.Builder
+	builder.Add(&summary.Item{Size: int32(len(log))})
+	follower := open(t, small("/store"), on(faultfs.NewDisk()))
+	if n, err := follower.Copier().AppendSummarized(0, log, builder.Finish(0, log)); err == nil || n > 0 {
+		t.Errorf("%d bytes were appended: %v", n, err)
+	}
+}
