@@ -4,6 +4,22 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
+# One address for all clients: the Service RELEASE-clients, before the pods that are ready. Turn it on for a new release. Without it,
+# RocketMQ's clients need 30 to 100 s to leave a failed server. See docs/operate/kubernetes.md#one-address-for-clients.
+listener:
+  enabled: false
+  advertise: "" # HOST:PORT that clients connect to, such as localhost:9880 for kubectl port-forward. Default: the Service
+  port: 9880
+  groupPorts: 0 # further ports for old clients and mqadmin, one for each broker group: port + 10, + 20 and so on
+  # The readiness probe, which decides which pods get clients. /servingz keeps consumers and commands working when all disks are full.
+  healthPath: "" # /servingz or /readyz. Default: /servingz, but /readyz if image.tag names version 1.0
+  service:
+    type: ClusterIP # NodePort and LoadBalancer need advertise. Turn on auth and tls first
+    nodePort: 0
+    annotations: {}
+    loadBalancerSourceRanges: []
+    externalTrafficPolicy: "" # Local keeps the addresses of clients, for rights and the audit log
+
 # Servers. With 3, the cluster continues if one fails. 1 is for tests. docs/operate/kubernetes.md has the steps to change the number.
 replicas: 3
 
@@ -33,21 +49,6 @@ resources:
 config: {}
 # The defaults of these settings: safe or rocketmq, see docs/operate/defaults.md. "": safe. It applies when the cluster is created: an upgrade changes nothing.
 defaults: ""
-
-# One address for all clients: the Service RELEASE-clients, before the pods that are ready. See docs/operate/listeners.md.
-listener:
-  enabled: false
-  advertise: "" # HOST:PORT that clients connect to, such as localhost:9880 for kubectl port-forward. Default: the Service
-  port: 9880
-  groupPorts: 0 # further ports for old clients and mqadmin, one for each broker group: port + 10, + 20 and so on
-  # The readiness probe, which decides which pods get clients. /servingz keeps consumers and commands working when all disks are full.
-  healthPath: "" # /servingz or /readyz. Default: /servingz, but /readyz if image.tag names version 1.0
-  service:
-    type: ClusterIP # NodePort and LoadBalancer need advertise. Turn on auth and tls first
-    nodePort: 0
-    annotations: {}
-    loadBalancerSourceRanges: []
-    externalTrafficPolicy: "" # Local keeps the addresses of clients, for rights and the audit log
 
 # The key that keeps other machines out of the cluster, from a Secret that you create. See docs/operate/tls.md.
 clusterKey:
