@@ -186,6 +186,9 @@ func installChartWith(
 			case v.From.Field != nil:
 				v.Value = fmt.Sprint("mq-", i)
 			}
+			if v.Name == "GODDARD_LISTENER" { // Each pod needs a port of its own.
+				v.Value = strings.Replace(v.Value, "=:9880,", "="+address(freePort(t))+",", 1)
+			}
 			env = append(env, v.Name+"="+strings.NewReplacer(places...).Replace(v.Value))
 		}
 		pods = append(pods, startMachine(t, addr, env, container.Args))
@@ -221,6 +224,7 @@ extraVolumes: [{name: shared, hostPath: {path: "`+t.TempDir()+`"}}]`, "--set", "
 	inPod("goddard acl grant shop --produce orders; echo granted", "granted")
 	inPod("export GODDARD_CLUSTER_KEY_FILE=; goddard user list", "not signed")
 	inPod("export GODDARD_CLUSTER_KEY_FILE= GODDARD_ACCESS_KEY=admin GODDARD_SECRET_KEY=the-key-of-admin; goddard user list", "shop")
+	inPod("goddard listener list", "mq-clients.test.svc:9880")
 	inPod("goddard backup status -o json", "encrypted")
 	inPod("goddard backup create $GODDARD_BACKUP_URL", "from-env (broker-a, broker-b)")
 	for _, p := range pods {

@@ -33,7 +33,7 @@ func TestChartKeepsTheTagOfTheImage(t *testing.T) {
 func TestChartWarns(t *testing.T) {
 	t.Parallel()
 	const balancer = "\nlistener: {enabled: true, advertise: 'mq:1', service: {type: LoadBalancer}}"
-	production := productionBlocks(t, "yaml")[0]
+	production := strings.Replace(productionBlocks(t, "yaml")[0], "\nlistener: {enabled: true}", balancer, 1)
 	warning := regexp.MustCompile(`# WARNING: (.*)`)
 	for _, c := range []struct {
 		values string
@@ -44,8 +44,8 @@ func TestChartWarns(t *testing.T) {
 		{"replicaCount: 5", []string{`"replicaCount" is unknown`}},
 		{"backup: {key: {secretname: k}}", []string{`"backup.key.secretname" is unknown`}},
 		{balancer, []string{"without TLS", "no access control"}},
-		{production + balancer, nil},
-		{strings.Replace(production, "auth: true", "auth: log", 1) + balancer, []string{"no access control"}},
+		{production, nil},
+		{strings.Replace(production, "auth: true", "auth: log", 1), []string{"no access control"}},
 		{"config: {listenPort: 9876}", []string{"config.listenPort moves a port"}},
 		{"config: {listenPort: 10911}", nil},
 		{"ingress: {enabled: true, hosts: [{host: mq}]}", []string{"no certificate"}},

@@ -5,7 +5,7 @@
 //
 // # Running the tests
 //
-// A plain 'go test ./...' runs only TestTutorial from this package. All other tests need the build tag testall:
+// A plain 'go test ./...' runs only the tests of start_pages_test.go. All others need the build tag testall:
 //
 //	go test -tags testall ./test/e2e -run TestKillUnderLoad
 //

@@ -17,16 +17,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/testcluster/testmanual"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 )
 
 // productionBlocks returns the code blocks in a language of the page about a production cluster.
 func productionBlocks(t *testing.T, language string) (blocks []string) {
-	page, err := os.ReadFile("../../docs/start/production.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, m := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
+	page := readPage(t, "docs/start/production.md")
+	for _, m := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(page, -1) {
 		blocks = append(blocks, m[1])
 	}
 	return blocks
@@ -72,8 +70,11 @@ func TestProductionPage(t *testing.T) {
 	blocks, etc, data, backups := productionBlocks(t, "sh"), t.TempDir(), t.TempDir(), t.TempDir()
 	addrs := []string{address(freePort(t)), address(freePort(t)), address(freePort(t))}
 	all := strings.Join(addrs, ",")
+	// The listener of the first server stands for the load balancer, which only passes connections on.
+	listeners := []string{address(freePort(t)), address(freePort(t)), address(freePort(t))}
 	on := func(machine int, script string) string {
 		return strings.NewReplacer("/etc/goddard", etc, "/var/lib/goddard", fmt.Sprint(data, "/", machine), "/mnt/backup", backups, "\\\n", "",
+			"=:9880", "="+listeners[machine], "mq0:9880", listeners[0],
 			"DNS:mq1", "IP:127.0.0.1", "mq1,mq2,mq3", all, "mq1:9876,mq2:9876,mq3:9876", all, "mq1", "127.0.0.1").Replace(script)
 	}
 	want := func(succeeds bool, text, script string) string {
@@ -94,6 +95,10 @@ func TestProductionPage(t *testing.T) {
 	awaitOutput(t, "scheduled backup created", 1, servers)
 	secret := regexp.MustCompile(`\b[A-Z2-7]{26}\b`).FindString(want(true, "shop", blocks[2]))
 
+	want(true, "offset 0", strings.Replace(blocks[3], "GODDARD_SECRET_KEY=...", "GODDARD_SECRET_KEY="+secret, 1))
+	drill := strings.Replace(blocks[len(blocks)-1], "--duration 10m", "--duration 1s", 1)
+	want(true, "Result: passed", "goddard context set prod -n mq0:9880; "+drill)
+
 	plain := "NAMESRV_ADDR=" + all + " "
 	anonymous := plain + "GODDARD_TLS_CA_FILE=tls.pem "
 	shop := "GODDARD_ACCESS_KEY=shop GODDARD_SECRET_KEY=" + secret
@@ -109,6 +114,27 @@ func TestProductionPage(t *testing.T) {
 	want(true, "created backup", "cd /; goddard context set prod -n "+addrs[1]+"; goddard produce orders sent; goddard backup create file:///mnt/backup/goddard")
 	want(false, "used together", "goddard context set prod --access-key other")
 	want(false, "not signed", "goddard context set prod --access-key ''; goddard produce orders sent")
+}
+
+// The three servers of the README form a cluster, which serves its commands for a single server too.
+func TestClusterOfTheReadme(t *testing.T) {
+	t.Parallel()
+	commands := testmanual.Commands(readPage(t, "README.md"))
+	i := slices.IndexFunc(commands, func(line string) bool { return strings.Contains(line, "--join") })
+	if i < 0 {
+		t.Fatalf("none of these commands starts a cluster: %q", commands)
+	}
+	addrs := []string{address(freePort(t)), address(freePort(t)), address(freePort(t))}
+	line := strings.NewReplacer("mq1,mq2,mq3", strings.Join(addrs, ","), "0.0.0.0", "127.0.0.1").Replace(commands[i])
+	var servers []*process
+	for _, addr := range addrs {
+		servers = append(servers, startMachine(t, addr, []string{"GODDARD_DATA=" + t.TempDir()}, strings.Fields(line)[1:]))
+	}
+	awaitOutput(t, "started in", 3, servers)
+	eventually(t, "the cluster delivers a message", func() bool {
+		out, _ := shell(t, t.TempDir(), []string{"NAMESRV_ADDR=" + addrs[0]}, strings.Join(commands[:i], "\n"))
+		return strings.HasSuffix(out, "hello\n")
+	})
 }
 
 func TestProtectionFlagInFileStopsTheStart(t *testing.T) {

@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+//go:build testall
+
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/testcluster/testmanual"
+)
+
+// onCall is a single server with the topic, the group and the message that the page for operators on call names.
+type onCall struct {
+	t            *testing.T
+	server       *server
+	env          []string
+	placeholders *strings.Replacer
+	member       *client.Consumer // of the group billing
+}
+
+// blockingOffset is the offset of the message that the page skips, finds by its key, and resends.
+const blockingOffset = 157
+
+func startOnCall(t *testing.T) *onCall {
+	const secret = "the-key-of-admin"
+	keyFile := filepath.Join(t.TempDir(), "admin.key")
+	if err := os.WriteFile(keyFile, []byte(secret), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s := prepare(t, singleServer)
+	s.args = append(s.args, "--auth=log", "--first-key-file", keyFile, "--set", "consumerGroupCheckInterval=100")
+	s.startReady()
+	awaitOutput(t, "started in", 1, []*process{s.process})
+
+	c := &onCall{t: t, server: s, env: []string{"NAMESRV_ADDR=" + s.nameServer, "GODDARD_ACCESS_KEY=admin", "GODDARD_SECRET_KEY=" + secret}}
+	c.run("goddard topic create orders --queues 1")
+	producer := sdkProducer(t, s)
+	earlier := make([]*client.Message, blockingOffset)
+	for i := range earlier {
+		earlier[i] = &client.Message{Topic: "orders", Body: []byte("earlier")}
+	}
+	if _, err := producer.SendBatch(t.Context(), earlier); err != nil {
+		t.Fatal(err)
+	}
+	sent := sdkSend(t, producer, &client.Message{Topic: "orders", Keys: []string{"order-4711"}, Body: []byte("blocking")})
+	c.placeholders = strings.NewReplacer(" ID ", " "+sent.ID+" ", "/var/lib/goddard", s.data, " --watch", "")
+	return c
+}
+
+// run runs a command line until it succeeds, because checks of groups and members take a moment. It returns the output.
+func (c *onCall) run(line string) (out string) {
+	c.t.Helper()
+	defer func() { c.t.Logf("%s\n%s", line, out) }()
+	home := c.t.TempDir()
+	eventually(c.t, line+" succeeds", func() bool {
+		var err error
+		out, err = shell(c.t, home, c.env, line)
+		return err == nil
+	})
+	return out
+}
+
+// consume starts a member of billing, and waits until it has the blocking message.
+func (c *onCall) consume() {
+	var got inbox
+	c.member = sdkConsumer(c.t, c.server, "billing", all("orders", got.handle))
+	eventually(c.t, "the member has the blocking message", func() bool { return got.got()["blocking"] > 0 })
+}
+
+// block stops the member, and moves the group to the blocking message.
+func (c *onCall) block() {
+	if err := c.member.Close(); err != nil {
+		c.t.Fatal(err)
+	}
+	c.run(fmt.Sprint("goddard offset reset billing orders --queue laptop:0 --yes --to ", blockingOffset))
+}
+
+// complete returns a command of the page with the values and arguments that its reader would add.
+func (c *onCall) complete(line string) string {
+	switch line {
+	case "goddard topic describe":
+		return line + " orders"
+	case "goddard topic expand":
+		return line + " orders --queues 2"
+	case "goddard acl grant":
+		return line + " shop --consume orders --group billing"
+	case "goddard broker drain": // A single server has no other broker to drain to.
+		return line + " --help"
+	case "goddard doctor":
+		return line + " " + strings.Join(c.server.args[2:], " ")
+	}
+	if strings.Contains(line, " MEMBER") {
+		id := regexp.MustCompile(`\S+@\S+`).FindString(c.run("goddard client list billing"))
+		line = strings.Replace(line, "MEMBER", "'"+id+"'", 1)
+	}
+	return c.placeholders.Replace(line)
+}
+
+// Each command of the page succeeds at a single server, in the situation that its section describes.
+func TestOnCallPage(t *testing.T) {
+	t.Parallel()
+	c := startOnCall(t)
+	c.consume()
+	resent := false
+	for _, section := range regexp.MustCompile(`(?m)^##+ `).Split(readPage(t, "docs/operate/on-call.md"), -1) {
+		if strings.HasPrefix(section, "Skip one message") {
+			c.block()
+		}
+		for _, line := range testmanual.Commands(section) {
+			c.run(c.complete(line))
+		}
+		if strings.HasPrefix(section, "Resend a dead letter") {
+			c.consume() // The skipped message returns only if it became a dead letter, and was resent.
+			resent = true
+		}
+	}
+	if !resent {
+		t.Error("the section on dead letters is not recognized")
+	}
+}
