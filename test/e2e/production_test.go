@@ -96,8 +96,8 @@ func TestProductionPage(t *testing.T) {
 	secret := regexp.MustCompile(`\b[A-Z2-7]{26}\b`).FindString(want(true, "shop", blocks[2]))
 
 	want(true, "offset 0", strings.Replace(blocks[3], "GODDARD_SECRET_KEY=...", "GODDARD_SECRET_KEY="+secret, 1))
-	drill := strings.Replace(blocks[len(blocks)-1], "--duration 10m", "--duration 1s", 1)
-	want(true, "Result: passed", "goddard context set prod -n mq0:9880; "+drill)
+	// The drill itself has its own test, because it waits for timers.
+	want(true, "orders", "goddard context set prod -n mq0:9880; goddard topic list")
 
 	plain := "NAMESRV_ADDR=" + all + " "
 	anonymous := plain + "GODDARD_TLS_CA_FILE=tls.pem "
