@@ -97,10 +97,6 @@ func (c *onCall) complete(line string) string {
 	case "goddard doctor":
 		return line + " " + strings.Join(c.server.args[2:], " ")
 	}
-	if strings.Contains(line, " MEMBER") {
-		id := regexp.MustCompile(`\S+@\S+`).FindString(c.run("goddard client list billing"))
-		line = strings.Replace(line, "MEMBER", "'"+id+"'", 1)
-	}
 	return c.placeholders.Replace(line)
 }
 
