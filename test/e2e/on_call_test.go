@@ -92,6 +92,8 @@ func (c *onCall) complete(line string) string {
 		return line + " orders --queues 2"
 	case "goddard acl grant":
 		return line + " shop --consume orders --group billing"
+	case "goddard group create billing": // This is the remedy for a missing group.
+		return line + "-new"
 	case "goddard broker drain": // A single server has no other broker to drain to.
 		return line + " --help"
 	case "goddard doctor":
