@@ -1,4 +1,10 @@
 import js from "@eslint/js";
 import globals from "globals";
 
-export default [js.configs.recommended, { languageOptions: { globals: globals.node } }];
+const pages = ["internal/console/web/*.js"];
+
+export default [
+  js.configs.recommended,
+  { ignores: pages, languageOptions: { globals: globals.node } },
+  { files: pages, languageOptions: { sourceType: "script", globals: globals.browser } },
+];

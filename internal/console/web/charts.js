@@ -5,6 +5,7 @@
 //
 // The period is in the address of the page. To zoom is to change that address and to ask for the page again, because the
 // server has finer values for a shorter period. Times are in seconds since 1970.
+/* global all, clock, giveUpAfter, here, offline, own, pressed, refresh, replaceLiveParts, replacing, uPlot */
 "use strict";
 
 const lang = document.documentElement.lang;
