@@ -227,6 +227,25 @@ func testPOPConsumer(t *testing.T) {
 	r.expect("k", "sent stored retry dead-letter resent held")
 }
 
+func TestEarlierSkipIsNoAcknowledgement(t *testing.T) { virtual.Test(t, testEarlierSkipIsNoAcknowledgement) }
+
+func testEarlierSkipIsNoAcknowledgement(t *testing.T) {
+	r := start(t, nil)
+	r.group("billing", nil)
+	r.pop("billing", "", "*")
+	r.send(order("held"))
+	r.send(order("skipped"))
+	r.pop("billing", "", "*")
+	r.pop("billing", "", "*")
+	r.call(protocol.SkipMessages, &protocol.SkipHeader{Group: "billing", Topic: "orders", Offset: 1, Count: 1}, nil)
+	r.expect("skipped", "sent stored skipped")
+
+	r.Brokers[0].Stop()
+	r.Brokers[0].Start()
+	r.pop("billing", "", "*")
+	r.expect("skipped", "sent stored passed", "Consumed or skipped")
+}
+
 func TestMembersOfABroadcastingGroup(t *testing.T) { virtual.Test(t, testMembersOfABroadcastingGroup) }
 
 func testMembersOfABroadcastingGroup(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 // observed is what this process has seen of the pops from a queue. It serves tools only, and is not stored.
 type observed struct {
 	popped bool
-	from   int64        // earlier messages were finished before the first pop, or skipped
+	from   int64        // earlier messages may have been skipped, also by an earlier master
 	filter store.Filter // of the last pop
 	// expression is the text of filter.
 	expression string
@@ -23,7 +23,7 @@ type observed struct {
 // observe records a pop. Service.mu is held.
 func (q *queue) observe(r *request) {
 	if !q.seen.popped {
-		q.seen.popped, q.seen.from = true, q.floor()
+		q.seen.popped, q.seen.from = true, q.cursor
 	}
 	q.seen.filter, q.seen.ordered = r.filter, r.ordered
 	q.seen.expression = r.expression
