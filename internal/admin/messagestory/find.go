@@ -44,7 +44,8 @@ func (t *Teller) search(ctx context.Context, q Query) (*finding, error) {
 		h.End = q.Until.UnixMilli()
 	}
 	found, err := t.ask(ctx, h)
-	if q.ID != "" { // The index does not tell ids from keys.
+	// The index does not tell ids from keys. If no message has the id, the user probably means the key.
+	if slices.ContainsFunc(found.copies, func(c *Copy) bool { return c.ID == q.ID }) {
 		found.copies = slices.DeleteFunc(found.copies, func(c *Copy) bool { return c.ID != q.ID })
 	}
 	for _, a := range found.answers {

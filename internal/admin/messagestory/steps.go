@@ -89,7 +89,7 @@ func (s *Story) addStoredSteps() {
 	if first.Born <= 0 {
 		sent = time.UnixMilli(first.Stored)
 	}
-	s.Steps = append(s.Steps, Step{Time: sent, Kind: Sent, Text: say("Sent"), Client: first.Sender})
+	s.Steps = append(s.Steps, Step{Time: sent, Kind: Sent, Text: say("Sent by a producer"), Client: first.Sender})
 	// previous has the last copy of each group and member. The key "" stands for the copies that all groups share.
 	previous := map[[2]string]*Copy{}
 	for _, c := range s.copies {

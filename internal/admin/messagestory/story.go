@@ -37,7 +37,7 @@ type Teller struct {
 
 // Query selects messages by an id of either kind, or else by a key.
 type Query struct {
-	ID, Key string
+	ID, Key string // ID counts as a key if no message has that id
 	Topic   string // is the topic that they were sent to; "" means any
 	// Since and Until limit when a copy or a traced event was stored. Zero means no limit.
 	Since, Until time.Time
@@ -114,7 +114,7 @@ const parallelStories = 4
 func (t *Teller) Find(ctx context.Context, q Query) (*Result, error) {
 	if q.ID != "" {
 		found, err := messageadmin.ByID(ctx, t.Conn, t.Target, messageadmin.KeyQuery{Key: q.ID})
-		if err != nil {
+		if err != nil && !admin.IsCode(err, protocol.NoPermission) { // The search below reports a refused login.
 			return &Result{}, err
 		}
 		if len(found) > 0 && t.selects(&copyOf(found[0]).MessageCopy, q.Topic) {
@@ -123,6 +123,9 @@ func (t *Teller) Find(ctx context.Context, q Query) (*Result, error) {
 	}
 	found, searchErr := t.search(ctx, q)
 	result := &Result{Notes: found.notes()}
+	if len(found.copies) > 0 && q.ID != "" && found.copies[0].ID != q.ID {
+		q.ID, q.Key = "", q.ID
+	}
 	firsts := t.newestMessages(found.copies, result)
 	result.Stories = make([]*Story, len(firsts))
 	notes := make([][]Text, len(firsts))
@@ -172,7 +175,7 @@ func (t *Teller) newestMessages(copies []*Copy, result *Result) (firsts []*Copy)
 		}
 	}
 	if len(firsts) > t.max() {
-		result.Notes = append(result.Notes, say("Only the newest %d messages with this key are shown.", t.max()))
+		result.Notes = append(result.Notes, say("Only the newest messages with this key are shown. The limit is %d.", t.max()))
 		return firsts[len(firsts)-t.max():]
 	}
 	return firsts

@@ -86,7 +86,7 @@ func testQueries(t *testing.T) {
 		{Query{ID: first.ID}, 0, []string{first.ID}},
 		{Query{ID: second.OffsetID}, 0, []string{second.ID}},
 		{Query{ID: second.OffsetID, Topic: "orders"}, 0, nil},
-		{Query{ID: "k"}, 0, nil},
+		{Query{ID: "k"}, 0, []string{first.ID, second.ID}},
 	} {
 		r.teller.Max = row.max
 		result := r.find(row.q)
