@@ -31,6 +31,14 @@ func TestConfinementDoesNotEndByAccident(t *testing.T) {
 		}
 	}
 
+	_, sent, _ := strings.Cut(g.do("produce prod%orders secret -o json"), `"offsetId":"`)
+	offsetID, _, _ := strings.Cut(sent, `"`)
+	for words, want := range map[string]string{"message get ": "confined to the namespace test", "message trace ": "no message has"} {
+		if ok, text := g.as(team, words+offsetID); ok || strings.Contains(text, "prod%") || !strings.Contains(text, want) {
+			t.Errorf("%s of another tenant's message: %s", words, text)
+		}
+	}
+
 	jar, _ := cookiejar.New(nil)
 	browser := &http.Client{Jar: jar}
 	visit := func(method, path, form, want string) {

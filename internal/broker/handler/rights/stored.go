@@ -14,6 +14,7 @@ import (
 	"errors"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/consume/pop"
 	"github.com/goddard-mq/goddard/internal/broker/deferred/transaction"
@@ -179,7 +180,13 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	case err == nil && (!mustBeQueued || offset < logBegin || c.store.IsQueued(encoded)):
 		k := guard.Begin(caller, c.request)
 		k.Message(c.actions, &record)
-		return k.End()
+		own := k.Confinement()
+		err := k.End()
+		if own != "" && protocol.HasCode(err, protocol.NoPermission) && !namespace.Holds(own, &record) {
+			// The usual refusal would name a topic of another tenant.
+			return protocol.Errorf(protocol.NoPermission, "you are confined to the namespace %s, which has no message at the offset %d", own, offset)
+		}
+		return err
 	case err != nil && guard.May(caller, c.actions, auth.Topic, ""):
 		// The message cannot be read. This caller is allowed to make the request for every topic, so the error reveals
 		// nothing secret. Let the handler run and report the exact error.
