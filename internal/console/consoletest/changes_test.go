@@ -131,6 +131,9 @@ func TestSkippedMessagesAreNotConsumed(t *testing.T) {
 	}
 	send(3)
 	r.must("PUT", "/groups/readers/offsets", map[string]any{"topic": "events", "to": "beginning"}, nil)
+	if _, marks := r.call("GET", "/marks?group=readers", nil, nil); strings.Count(marks, "were reset") != 1 {
+		t.Errorf("want one mark of the reset: %s", marks)
+	}
 	send(200)
 	snapshot := func() *watch.Snapshot {
 		snaps, err := r.console.Watcher.Snapshots(t.Context())

@@ -107,7 +107,7 @@ func ListMarks(ctx context.Context, c *api.Call, in *marksQuery) (*MarkList, err
 	}
 	all := slices.Concat(elections.marks, restarts.marks, changes.marks)
 	for _, r := range c.Watcher.Resets.Of(c.Snap.Cluster, in.Group) { // The page of the group shows these to all its users.
-		if in.concerns(r.Group, r.Topic) && !r.At.Before(since) && r.At.Before(until) {
+		if len(r.Offsets) > 0 && in.concerns(r.Group, r.Topic) && !r.At.Before(since) && r.At.Before(until) {
 			all = append(all, Mark{Time: r.At, Kind: markReset, Text: resetText(c, r.Group, r.Topic)})
 		}
 	}
