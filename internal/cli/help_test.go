@@ -60,7 +60,7 @@ func TestEachServerFlagIsInOneGroup(t *testing.T) {
 // A single server's broker has the name of its host, so an example with a name fails there.
 func TestExamplesNameNoBroker(t *testing.T) {
 	t.Parallel()
-	onlyInClusters := []string{"broker", "broker forget", "cluster elect", "cluster remove-group", "mirror forget"}
+	onlyInClusters := []string{"broker", "broker drain", "broker forget", "cluster elect", "cluster remove-group", "mirror forget"}
 	eachCommand(Commands(), func(cmd *cobra.Command) {
 		path := strings.TrimPrefix(cmd.CommandPath(), "goddard ")
 		if regexp.MustCompile(`broker-[a-z]\b`).MatchString(cmd.Example) && !slices.Contains(onlyInClusters, path) {

@@ -227,7 +227,9 @@ func testPOPConsumer(t *testing.T) {
 	r.expect("k", "sent stored retry dead-letter resent held")
 }
 
-func TestEarlierSkipIsNoAcknowledgement(t *testing.T) { virtual.Test(t, testEarlierSkipIsNoAcknowledgement) }
+func TestEarlierSkipIsNoAcknowledgement(t *testing.T) {
+	virtual.Test(t, testEarlierSkipIsNoAcknowledgement)
+}
 
 func testEarlierSkipIsNoAcknowledgement(t *testing.T) {
 	r := start(t, nil)

@@ -5,6 +5,7 @@ package groupcmd
 
 import (
 	"bytes"
+	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
@@ -24,5 +25,19 @@ func TestGroupsOfSeveralBrokersAreCountedOnce(t *testing.T) {
 	}, nil, groupDelays{})
 	if want := "no faults in consumer groups (3 with members)\n"; err != nil || out.String() != want {
 		t.Errorf("got %q and %v, want %q", out.String(), err, want)
+	}
+}
+
+func TestEachBlockedGroupGetsARemedy(t *testing.T) {
+	t.Parallel()
+	d := groupDelays{Blocking: []blockingLine{{Group: "billing"}, {Group: "mailer"}, {Group: "billing"}}}
+	var out strings.Builder
+	if err := d.print(&out); err != nil {
+		t.Fatal(err)
+	}
+	for _, group := range []string{"billing", "mailer"} {
+		if strings.Count(out.String(), "offset skip '"+group+"'") != 1 {
+			t.Errorf("want one remedy for %s in\n%s", group, &out)
+		}
 	}
 }

@@ -82,8 +82,8 @@ func (d *groupDelays) faultsAt(broker string) []protocol.GroupFault {
 func causeText(c *groupcause.Cause) string {
 	switch {
 	case c.Hangs:
-		return fmt.Sprintf("the handler of client %s has not returned from an earlier message, and %d wait: "+
-			"a skip does not help, the member needs a restart", c.StuckMember(), c.Waiting)
+		return fmt.Sprintf("the handler of client %s has not returned from an earlier message, with %s behind it: "+
+			"a skip does not help, the member needs a restart", c.StuckMember(), render.Counted(c.Waiting, "message"))
 	case len(c.Blockers) == 0 && len(c.Parts) > 1:
 		return fmt.Sprintf("%s; in all topics and at all brokers, %d wait", c.Text, c.Waiting)
 	case len(c.Blockers) == 0:
@@ -131,7 +131,13 @@ func (d *groupDelays) print(out io.Writer) error {
 		if err := rows.Print(&text); err != nil {
 			return err
 		}
-		d.Blocking[0].printRemedy(&text)
+		advised := map[string]bool{}
+		for i := range d.Blocking {
+			if b := &d.Blocking[i]; !advised[b.Group] {
+				advised[b.Group] = true
+				b.printRemedy(&text)
+			}
+		}
 	}
 	_, err := io.WriteString(out, text.String())
 	return err

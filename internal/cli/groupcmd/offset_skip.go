@@ -69,10 +69,13 @@ func newOffsetSkip() *cobra.Command {
 	return cmd
 }
 
-// noteSkipOutcome tells the user where an applied plan does less than it has shown. planned is the number of messages that it was to skip.
+// noteSkipOutcome tells the user where an applied plan does more or less than it has shown. planned is the number of messages that it was to skip.
 func noteSkipOutcome(cmd *cobra.Command, p *groupadmin.OffsetPlan, planned int64) {
 	for i := range p.Changes {
 		planned -= p.Changes[i].Skipped()
+		if p.Changes[i].DeadLetter() && p.Changes[i].Skipped() > 0 {
+			cmd.PrintErrf("goddard: the message is now a dead letter, see 'goddard dlq show %s'\n", p.Group)
+		}
 		if client := p.Changes[i].Holder(); client != "" {
 			cmd.PrintErrf("goddard: push consumer %s still retries the message from its memory: restart it, so that the later messages that it has received continue\n", render.Readable(client))
 		}

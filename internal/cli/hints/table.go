@@ -44,7 +44,7 @@ func foreignCommands() []Hint {
 			Typed:  "group ls, kafka-consumer-groups --list, consumer ls, consumer list, consumer report",
 			Advice: "use 'goddard group list'",
 		},
-		{Typed: "group info, kafka-consumer-groups --describe, consumer info", Advice: "use 'goddard group describe GROUP'"},
+		{Typed: "group info, group lag, kafka-consumer-groups --describe, consumer info", Advice: "use 'goddard group describe GROUP'"},
 		{Typed: "group rm, kafka-consumer-groups --delete, consumer rm", Advice: "use 'goddard group delete GROUP'"},
 		{
 			Typed:  "group seek, kafka-consumer-groups --reset-offsets",
@@ -59,6 +59,7 @@ func foreignCommands() []Hint {
 		{Typed: "cluster config, kafka-configs", Advice: "see 'goddard config'"},
 		{Typed: "security user", Advice: "see 'goddard user'"},
 		{Typed: "security, kafka-acls", Advice: "see 'goddard acl'"},
+		{Typed: "trace", Advice: "use 'goddard message trace --key KEY'"},
 		{Typed: "profile", Advice: "see 'goddard context'"},
 		{Typed: "context add, context save", Advice: "use 'goddard context set NAME --nameserver ADDRESSES'"},
 		{Typed: "context select", Advice: "use 'goddard context use NAME'"},
