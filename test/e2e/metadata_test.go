@@ -327,7 +327,7 @@ func testResentDeadLettersAreKnownEverywhere(t *testing.T) {
 	dead(2)
 	c.awaitSharing(c.servers, brokerName)
 	for _, s := range c.servers {
-		shows(s, "/dead-letters", `"notResent":2}`)
+		shows(s, "/dead-letters", `"notResent":2,"resent":25}`)
 	}
 	for _, step := range []struct{ flags, want string }{
 		{"", "2 dead letters resent"},
