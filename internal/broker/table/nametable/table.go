@@ -20,7 +20,7 @@ type Table[V any] struct {
 
 	seed  maphash.Seed
 	count atomic.Int64
-	parts [parts]part[V]
+	parts atomic.Pointer[[parts]part[V]] // nil until the first name is stored, because many tables stay empty
 
 	changes atomic.Uint64
 	sorted  atomic.Pointer[sorted[V]] // as of the last call of Sorted
@@ -42,18 +42,12 @@ func New[V any]() *Table[V] { return &Table[V]{seed: maphash.MakeSeed()} }
 
 // Get returns the value of a name, or nil.
 func (t *Table[V]) Get(name string) *V {
-	if m := t.of(maphash.String(t.seed, name)).names.Load(); m != nil {
-		return (*m)[name]
-	}
-	return nil
+	return t.namesOf(maphash.String(t.seed, name))[name]
 }
 
 // GetBytes is like Get, without allocating a string.
 func (t *Table[V]) GetBytes(name []byte) *V {
-	if m := t.of(maphash.Bytes(t.seed, name)).names.Load(); m != nil {
-		return (*m)[string(name)]
-	}
-	return nil
+	return t.namesOf(maphash.Bytes(t.seed, name))[string(name)]
 }
 
 // GetOrPut returns the value of a name. If there is none, it stores the result of make, and made is true. make is called at
@@ -62,7 +56,7 @@ func (t *Table[V]) GetOrPut(name string, make func() *V) (v *V, made bool) {
 	if v := t.Get(name); v != nil {
 		return v, false
 	}
-	p := t.of(maphash.String(t.seed, name))
+	p := t.partOf(name)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if m := p.names.Load(); m != nil {
@@ -77,7 +71,7 @@ func (t *Table[V]) GetOrPut(name string, make func() *V) (v *V, made bool) {
 
 // Put sets the value of a name and returns the previous one, or nil.
 func (t *Table[V]) Put(name string, v *V) *V {
-	p := t.of(maphash.String(t.seed, name))
+	p := t.partOf(name)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return t.replaceLocked(p, name, v)
@@ -85,7 +79,7 @@ func (t *Table[V]) Put(name string, v *V) *V {
 
 // Delete removes a name and returns its value, or nil.
 func (t *Table[V]) Delete(name string) *V {
-	p := t.of(maphash.String(t.seed, name))
+	p := t.partOf(name)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if m := p.names.Load(); m == nil || (*m)[name] == nil {
@@ -102,8 +96,12 @@ func (t *Table[V]) Changes() uint64 { return t.changes.Load() }
 
 // Each calls f for each name, in no order, until f returns false. Names that are added or removed meanwhile may be skipped.
 func (t *Table[V]) Each(f func(name string, v *V) bool) {
-	for i := range t.parts {
-		m := t.parts[i].names.Load()
+	all := t.parts.Load()
+	if all == nil {
+		return
+	}
+	for i := range all {
+		m := all[i].names.Load()
 		if m == nil {
 			continue
 		}
@@ -163,7 +161,23 @@ func (t *Table[V]) After(name string, limit int) (values []*V, more bool) {
 	return values, more
 }
 
-func (t *Table[V]) of(hash uint64) *part[V] { return &t.parts[hash>>54] }
+// namesOf returns the names in the part of a hash. The map must not be changed, and is nil if the part is empty.
+func (t *Table[V]) namesOf(hash uint64) map[string]*V {
+	if all := t.parts.Load(); all != nil {
+		if m := all[hash%parts].names.Load(); m != nil {
+			return *m
+		}
+	}
+	return nil
+}
+
+// partOf returns the part of a name, for a change.
+func (t *Table[V]) partOf(name string) *part[V] {
+	if t.parts.Load() == nil {
+		t.parts.CompareAndSwap(nil, new([parts]part[V]))
+	}
+	return &t.parts.Load()[maphash.String(t.seed, name)%parts]
+}
 
 // replaceLocked replaces the map of a part by a copy with a new value for the name; nil removes the name.
 func (t *Table[V]) replaceLocked(p *part[V], name string, v *V) (before *V) {
