@@ -56,11 +56,12 @@ func startGoddard(ctx context.Context, c *cluster) error {
 	})
 }
 
-// discardGoddard expires all messages, and then restores the default retention.
+// discardGoddard expires all messages, and then restores the default retention. The change is forced, because the
+// consumer may not have committed its last offsets yet.
 func discardGoddard(ctx context.Context, c *cluster) error {
 	set := func(retention, hours string) error {
 		return command(ctx, filepath.Join(c.bin, "goddard"), "config", "set", "fileReservedTime="+retention,
-			"deleteWhen="+hours, "-n", addresses(nameServerPort)[0], "--timeout", "30s")
+			"deleteWhen="+hours, "--force", "-n", addresses(nameServerPort)[0], "--timeout", "30s")
 	}
 	hour := time.Now().Hour()
 	if err := set("0", fmt.Sprintf("%02d;%02d", hour, (hour+1)%24)); err != nil {
