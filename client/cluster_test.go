@@ -617,16 +617,26 @@ func TestStartAndStopManyTimes(t *testing.T) {
 			}
 		}
 	}
-	await(t, "goroutines and sockets as before", func() bool { return runtime.NumGoroutine() <= before+5 && openFiles() <= files+5 })
+	await(t, "goroutines and sockets as before", func() bool { return runtime.NumGoroutine() <= before+5 && openFiles(dir) <= files+5 })
 	s := newSeen()
 	consumer(t, c, "LastGroup", "Again", s.handler(""))
 	await(t, "the last one consumes", func() bool { return s.counts()["x"] == 101 })
 }
 
-// openFiles returns the number of open files of this process, 0 if it is unknown.
-func openFiles() int {
+// openFiles returns the number of this process's sockets and open files in dirs, or 0 if it is unknown. Other files do
+// not count, because the brokers in this process open further ones over time.
+func openFiles(dirs ...string) int {
 	all, _ := os.ReadDir("/proc/self/fd")
-	return len(all)
+	n := 0
+	for _, fd := range all {
+		target, _ := os.Readlink("/proc/self/fd/" + fd.Name())
+		for _, prefix := range append(dirs, "socket:") {
+			if strings.HasPrefix(target, prefix) {
+				n++
+			}
+		}
+	}
+	return n
 }
 
 // What never started, or failed to, leaves nothing behind, and may be closed at any time and more than once.
