@@ -22,17 +22,17 @@ func hasSeparator(text string) bool {
 func checkProperties(m *Message) error {
 	for _, key := range m.Keys {
 		if key == "" || strings.IndexByte(key, ' ') >= 0 || hasSeparator(key) {
-			return fmt.Errorf("key %q is empty or contains a space or the byte 0x01 or 0x02, which are separators", key)
+			return fmt.Errorf("key %.200q is empty or contains a space or the byte 0x01 or 0x02, which are separators", key)
 		}
 	}
 	if hasSeparator(m.Tag) {
-		return fmt.Errorf("tag %q contains the byte 0x01 or 0x02", m.Tag)
+		return fmt.Errorf("tag %.200q contains the byte 0x01 or 0x02", m.Tag)
 	}
 	if strings.Contains(m.Tag, "||") || strings.TrimSpace(m.Tag) != m.Tag {
-		return fmt.Errorf("tag %q contains \"||\" or starts or ends with white space: no filter could match it", m.Tag)
+		return fmt.Errorf("tag %.200q contains \"||\" or starts or ends with white space: no filter could match it", m.Tag)
 	}
 	if hasSeparator(m.ShardingKey) {
-		return fmt.Errorf("sharding key %q contains the byte 0x01 or 0x02", m.ShardingKey)
+		return fmt.Errorf("sharding key %.200q contains the byte 0x01 or 0x02", m.ShardingKey)
 	}
 	if len(m.Properties) == 0 {
 		return nil // Even a range over an empty map takes time.
@@ -40,11 +40,11 @@ func checkProperties(m *Message) error {
 	for name, value := range m.Properties {
 		switch {
 		case strings.TrimSpace(name) == "" || strings.TrimSpace(value) == "":
-			return fmt.Errorf("property %q=%q: name and value must not be blank", name, value)
+			return fmt.Errorf("property %.200q=%.200q: name and value must not be blank", name, value)
 		case hasSeparator(name) || hasSeparator(value):
-			return fmt.Errorf("property %q contains the byte 0x01 or 0x02", name)
+			return fmt.Errorf("property %.200q contains the byte 0x01 or 0x02", name)
 		case message.IsReserved(name):
-			return fmt.Errorf("property name %q is reserved: choose another name", name)
+			return fmt.Errorf("property name %.200q is reserved: choose another name", name)
 		}
 	}
 	return nil

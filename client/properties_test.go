@@ -50,6 +50,14 @@ func TestCheckProperties(t *testing.T) {
 	}
 }
 
+func TestErrorShortensALongKey(t *testing.T) {
+	t.Parallel()
+	err := checkProperties(&Message{Keys: []string{strings.Repeat("a b", 10000)}})
+	if err == nil || len(err.Error()) > 400 {
+		t.Errorf("got %.500v", err)
+	}
+}
+
 func TestPropertiesRoundTrip(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
