@@ -490,6 +490,20 @@ func TestRefusalFollowsTheUsage(t *testing.T) {
 	}
 }
 
+func TestRefusalSaysThatTheOnlyFileStays(t *testing.T) {
+	t.Parallel()
+	s := newFakeStore(t)
+	c := s.open(t)
+	for s.files.Len() > 1 {
+		must(t, s.files.Remove(s.Min()))
+		s.otherBytes = 950 - int64(s.files.Len())*fileBytes
+		c.MeasureDisks()
+		if s.refusal == nil || strings.Contains(s.refusal.Error(), "only one file") != (s.files.Len() == 1) {
+			t.Errorf("with %d files: %v", s.files.Len(), s.refusal)
+		}
+	}
+}
+
 func TestRefusalLastsBelowTheLevelOfCleaning(t *testing.T) {
 	t.Parallel()
 	s := newFakeStore(t)

@@ -104,6 +104,9 @@ func (c *Cleaner) fullError(used int) error {
 	if kept := c.keepReason.Load(); kept != nil && *kept != nil {
 		return fmt.Errorf("%s; old log files cannot be removed: %w", text, *kept)
 	}
+	if c.log.Files().Len() < 2 {
+		text += "; this broker can remove nothing, because its log has only one file (mappedFileSizeCommitLog)"
+	}
 	if cfg.HoldUnread {
 		text += "; add disk space, or see with 'goddard group check' whether unread messages hold the log"
 	}
