@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strconv"
@@ -101,6 +102,9 @@ func newClusterDescribe() *cobra.Command {
 				infos, inSync, syncErr := addReplicas(ctx, a, f.Target, infos)
 				asking.Wait()
 				outage.AddRefusals(infos)
+				if outage == nil {
+					noteRefusals(cmd.ErrOrStderr(), infos)
+				}
 				if inSync != nil && noteRedirect(cmd, a) { // these controllers do not know the listed brokers
 					inSync = nil
 				}
@@ -133,6 +137,15 @@ func causeOf(outage *clusteradmin.Outage, err error) error {
 		return err
 	}
 	return outage
+}
+
+// noteRefusals names each master that refuses sends, for example because its disk is full.
+func noteRefusals(w io.Writer, infos []clusteradmin.NodeInfo) {
+	for _, n := range infos {
+		if reason := n.Table[protocol.SendRefusalKey]; reason != "" {
+			_, _ = render.Fprintf(w, "goddard: %s refuses sends: %s\n", n.Name, reason)
+		}
+	}
 }
 
 // nameServersLine returns the line about the name servers, or "" if they are not known.

@@ -56,6 +56,17 @@ func TestLeaderIsElectedDuringDescribe(t *testing.T) {
 	}
 }
 
+func TestRefusalsAreNoted(t *testing.T) {
+	t.Parallel()
+	infos := []clusteradmin.NodeInfo{{}, {Table: map[string]string{protocol.SendRefusalKey: "disk is 94 % full"}}}
+	infos[0].Name, infos[1].Name = "broker-a", "broker-b"
+	var out strings.Builder
+	noteRefusals(&out, infos)
+	if got, want := out.String(), "goddard: broker-b refuses sends: disk is 94 % full\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestFormatsLine(t *testing.T) {
 	t.Parallel()
 	node := func(addr string, table map[string]string) (n clusteradmin.NodeInfo) {

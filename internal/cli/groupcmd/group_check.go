@@ -116,8 +116,12 @@ func noteIdle(cmd *cobra.Command, a *admin.Conn, t admin.Target, only string, ch
 		return (only == "" || group == only) && !faulty[group] && command.InNamespace(cmd, group)
 	})
 	for _, g := range idle[:min(len(idle), maxIdleNoted)] {
-		a.Notice("group %s has %s, but consumes nothing; the oldest has waited for %s",
-			g.Name, render.Counted(g.Lag, "unread message"), g.Waiting.Round(time.Second))
+		remedy := ""
+		if g.Members == 0 {
+			remedy = ". No member is connected: start the application, or delete the group if nobody needs it"
+		}
+		a.Notice("group %s has %s, but consumes nothing; the oldest has waited for %s%s",
+			g.Name, render.Counted(g.Lag, "unread message"), g.Waiting.Round(time.Second), remedy)
 	}
 	if len(idle) > maxIdleNoted {
 		a.Notice("further groups that consume nothing: %d, see 'goddard group list --long'", len(idle)-maxIdleNoted)

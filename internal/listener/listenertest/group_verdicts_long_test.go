@@ -57,6 +57,7 @@ func testVerdictsAboutClients(t *testing.T) {
 				t.Errorf("after %d s, want a fault at each broker group:\n%s", second, out)
 			}
 			s.run("group check gone", "consumes nothing")
+			s.run("group check gone", "No member is connected")
 		}
 	}
 }
