@@ -12,6 +12,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/broker/handler/admin"
+	"github.com/goddard-mq/goddard/internal/broker/view/groupview"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -49,8 +50,11 @@ func TestStatsEndWithTheirClient(t *testing.T) {
 		t.Run(protocol.CodeName(code), func(t *testing.T) {
 			client := make(chan *remoting.Conn, 1)
 			store := &leavingStore{Store: r.Probe().Store}
-			view := *r.Probe().View
-			view.Store = store
+			v := r.Probe().View
+			view := groupview.View{
+				Store: store, Topics: v.Topics, Groups: v.Groups, Members: v.Members, Offsets: v.Offsets, Pop: v.Pop, Lite: v.Lite,
+				Light: v.Light, Backlog: v.Backlog, Locks: v.Locks, Divider: v.Divider, Readers: v.Readers, SkipRemoved: v.SkipRemoved,
+			}
 			h := &admin.StatsHandler{Config: r.Probe().Config, Topics: r.Probe().Topics, Groups: r.Probe().Groups, Progress: &view, Store: store, Stats: r.Probe().Stats}
 			ended := make(chan struct{})
 			serve := func(handle router.HandlerFunc) router.HandlerFunc {
