@@ -22,7 +22,7 @@ func (v *vandal) foreign() {
 // message where it was.
 func TestDamagedDerivedFiles(t *testing.T) {
 	t.Parallel()
-	eachSeed(t, 100, func(t *testing.T, seed uint64) {
+	try := func(t *testing.T, seed uint64) {
 		w, cfg, disk := damaged(t, seed)
 		v := &vandal{t: t, disk: disk, rng: w.rng}
 		for range 1 + w.rng.IntN(2) {
@@ -45,5 +45,7 @@ func TestDamagedDerivedFiles(t *testing.T) {
 		if t.Failed() {
 			t.Errorf("after %q", v.did)
 		}
-	})
+	}
+	try(t, 587) // This seed destroys a full index file whose last message has further keys in the next file.
+	eachSeed(t, 100, try)
 }

@@ -233,6 +233,10 @@ func (x *Index) entriesFromLog(f *file, run *damagedRun) ([]Entry, error) {
 		case first < logMin && begin <= 0:
 			return append(expired(-begin), all[:end]...), nil
 		case begin >= 0 && same(begin-1, run.before) && all[max(begin-1, 0)].Physical == first:
+			// If all entries of a full file are damaged, nothing tells how it shares keys with its neighbours.
+			if run.before == nil && run.after == nil && f.head.Count == x.cfg.Entries && len(all) > count {
+				return nil, ErrDamaged
+			}
 			return all[begin:end], nil
 		}
 	}
