@@ -51,7 +51,7 @@ func Run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer
 		return exitUsage
 	}
 	ctx, attempt := command.NewAttempt(ctx)
-	root := Commands()
+	root := commandsFor(args)
 	if command.AsksForCompletion(args) {
 		command.CompleteFlags(root)
 	}
@@ -95,7 +95,19 @@ const firstSteps = `  goddard server --dev                             # start a
 `
 
 // Commands returns the tree of all commands. The reference page of the commands is generated from this tree.
-func Commands() *cobra.Command {
+func Commands() *cobra.Command { return newRoot(addAll) }
+
+// commandsFor returns a tree that can run a command line. That of a server lacks the other commands, which would take
+// memory for as long as the server runs.
+func commandsFor(args []string) *cobra.Command {
+	if len(args) > 0 && args[0] == "server" {
+		return newRoot(func(root *cobra.Command) { addTo(root, groupServers, servercmd.NewServer()) })
+	}
+	return Commands()
+}
+
+// newRoot returns the root command, with the commands that add puts below it.
+func newRoot(add func(root *cobra.Command)) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "goddard",
 		Short: "A distributed message queue that speaks RocketMQ",
@@ -115,6 +127,17 @@ func Commands() *cobra.Command {
 		&cobra.Group{ID: groupCluster, Title: "Cluster:"},
 		&cobra.Group{ID: groupStore, Title: "Files of a store:"},
 	)
+	add(root)
+	command.CheckArgs(root)
+	servercmd.AcceptIgnoredArgs(root)
+	command.ParseValues(root)
+	command.AcceptSynonyms(root)
+	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return command.SuggestFlags(Commands(), cmd, err) })
+	return root
+}
+
+// addAll adds all commands to the root command.
+func addAll(root *cobra.Command) {
 	broker := servercmd.NewBroker()
 	broker.AddCommand(clustercmd.NewBrokerClean(), clustercmd.NewBrokerDrain(), clustercmd.NewBrokerPromote())
 	broker.AddCommand(clustercmd.NewBrokerForget())
@@ -163,12 +186,6 @@ func Commands() *cobra.Command {
 	)
 	root.AddCommand(newVersion())
 	addNamespaces(root)
-	command.CheckArgs(root)
-	servercmd.AcceptIgnoredArgs(root)
-	command.ParseValues(root)
-	command.AcceptSynonyms(root)
-	root.SetFlagErrorFunc(command.SuggestFlags)
-	return root
 }
 
 // addNamespaces adds --namespace to the commands that name or list topics and groups.

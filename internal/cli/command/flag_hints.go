@@ -13,15 +13,16 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// SuggestFlags adds the flags that the user may have meant to the error for an unknown flag.
-func SuggestFlags(cmd *cobra.Command, err error) error {
+// SuggestFlags adds the flags that the user may have meant to the error for an unknown flag of cmd. all is the tree of
+// all commands.
+func SuggestFlags(all, cmd *cobra.Command, err error) error {
 	unknown, ok := errors.AsType[*pflag.NotExistError](err)
 	if !ok {
 		return err
 	}
 	meant := func(flag string) bool { return resembles(unknown.GetSpecifiedName(), flag) }
 	if unknown.GetSpecifiedShortnames() != "" {
-		meant = func(flag string) bool { return abbreviates(cmd.Root(), unknown.GetSpecifiedName(), flag) }
+		meant = func(flag string) bool { return abbreviates(all, unknown.GetSpecifiedName(), flag) }
 	}
 	var names []string
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
