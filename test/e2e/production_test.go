@@ -131,8 +131,11 @@ func TestClusterOfTheReadme(t *testing.T) {
 		servers = append(servers, startMachine(t, addr, []string{"GODDARD_DATA=" + t.TempDir()}, strings.Fields(line)[1:]))
 	}
 	awaitOutput(t, "started in", 3, servers)
+	clients := slices.DeleteFunc(commands, func(line string) bool { return strings.HasPrefix(line, "goddard server") })
+	var out string
+	defer func() { t.Logf("the last output of the commands %q:\n%s", clients, out) }()
 	eventually(t, "the cluster delivers a message", func() bool {
-		out, _ := shell(t, t.TempDir(), []string{"NAMESRV_ADDR=" + addrs[0]}, strings.Join(commands[:i], "\n"))
+		out, _ = shell(t, t.TempDir(), []string{"NAMESRV_ADDR=" + addrs[0]}, strings.Join(clients, "\n"))
 		return strings.HasSuffix(out, "hello\n")
 	})
 }
