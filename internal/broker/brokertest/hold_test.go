@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker"
@@ -56,6 +57,7 @@ func (d *logDisk) Usage(string) (vfs.Usage, error) {
 
 // fillTo adds other data up to a usage in percent, and waits for some rounds of cleaning.
 func (d *logDisk) fillTo(percent int64) {
+	synctest.Wait() // The store creates its next log file in the background.
 	d.other.Store(percent - d.logPercent())
 	time.Sleep(15 * time.Second)
 }
