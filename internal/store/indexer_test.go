@@ -5,6 +5,7 @@ package store
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -106,4 +107,44 @@ func TestIndexEntriesAreSyncedEarly(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A replica removes the end of its log, and gets other messages there. The index must not take them for those that it had.
+func TestIndexFollowsATruncatedLog(t *testing.T) {
+	t.Parallel()
+	for _, kept := range []int{1, 100, 199} {
+		for _, hasMark := range []bool{true, false} {
+			cfg, disk := crashConfig(SyncFlush), faultfs.NewDisk()
+			s := open(t, cfg, on(disk))
+			send := func(key string) int64 {
+				return put(t, s, msg("T", 0, strings.Repeat("b", 500), message.PropKeys, key))[0].PhysicalOffset
+			}
+			var at []int64
+			for i := range kept {
+				at = append(at, send(fmt.Sprint("k", i)))
+			}
+			end := send("removed")
+			for range 199 - kept {
+				send("removed")
+			}
+			if err := s.Close(); err != nil {
+				t.Fatal(err)
+			}
+			if !hasMark { // A Java broker writes only RocketMQ's part of the checkpoint.
+				f, err := disk.Open(cfg.checkpointPath(), os.O_RDWR)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if _, err := f.WriteAt(make([]byte, 3072), 1024); err != nil {
+					t.Fatal(err)
+				}
+				f.Close()
+			}
+			s = open(t, cfg, on(disk), func(d *Deps) { d.End = end })
+			for i := kept; i < 210; i++ {
+				at = append(at, send(fmt.Sprint("k", i)))
+			}
+			checkKeys(t, s, at)
+		}
+	}
 }

@@ -512,11 +512,13 @@ func (r *recovery) restoreIndex(end int64) error {
 		return rebuild()
 	case i.x.Empty(), i.x.FilesDamaged(), r.indexGap():
 		return rebuild()
-	case !r.crashed:
+	}
+	// An index that reaches beyond the end of the log would ignore the records that are written there next.
+	if _, last := i.x.Last(); !r.crashed && last < end {
 		i.begin(end, keyindex.Position{})
 		return i.x.Continue()
 	}
-	err := i.x.RestoreBefore(r.checkpoints.file.java.IndexTime)
+	err := i.x.RestoreBefore(r.checkpoints.file.java.IndexTime, end)
 	_, last := i.x.Last()
 	i.begin(max(logMin, min(last, end)), keyindex.Position{})
 	return err

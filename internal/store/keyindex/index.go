@@ -150,10 +150,10 @@ func (x *Index) Restore(p Position, clean bool) error {
 	return x.truncate(func(f *file) bool { return number(f.name) <= p.File }, &p, !clean)
 }
 
-// RestoreBefore keeps the files whose last message was stored at ms or before. This is the rule for an index that another
-// program has written.
-func (x *Index) RestoreBefore(ms int64) error {
-	return x.truncate(func(f *file) bool { return f.head.EndTime <= ms }, nil, true)
+// RestoreBefore keeps the files whose last message was stored at ms or before, and begins before the end of the log. This
+// is the rule for an index without a usable checkpoint.
+func (x *Index) RestoreBefore(ms, logEnd int64) error {
+	return x.truncate(func(f *file) bool { return f.head.EndTime <= ms && f.head.EndPhysical < logEnd }, nil, true)
 }
 
 // Continue keeps all files and continues with the last one.

@@ -306,7 +306,7 @@ func TestRestoreBefore(t *testing.T) {
 	}
 	x.Close()
 	x = openIndex(t, vfs.OS, dir, 4, 10)
-	if err := x.RestoreBefore(1000 + 8); err != nil {
+	if err := x.RestoreBefore(1000+8, 250); err != nil {
 		t.Fatal(err)
 	}
 	if _, physical := x.Last(); physical != 80 || len(x.files) != 1 {
