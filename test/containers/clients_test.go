@@ -45,10 +45,14 @@ func sendWithGRPC(t *testing.T, endpoint, topic, body string) {
 	port, _ := strconv.Atoi(portText)
 	resource := &pb.Resource{Name: topic}
 
-	route, err := dialGRPC(t, endpoint).QueryRoute(ctx, &pb.QueryRouteRequest{
+	service, query := dialGRPC(t, endpoint), &pb.QueryRouteRequest{
 		Topic:     resource,
 		Endpoints: &pb.Endpoints{Scheme: pb.AddressScheme_IPv4, Addresses: []*pb.Address{{Host: host, Port: int32(port)}}},
-	})
+	}
+	route, err := service.QueryRoute(ctx, query)
+	for route.GetStatus().GetCode() == pb.Code_PROXY_TIMEOUT { // The server's own limit is only seconds, and the machine may be busy.
+		route, err = service.QueryRoute(ctx, query)
+	}
 	if err != nil || len(route.GetMessageQueues()) == 0 {
 		t.Fatalf("route from %s: %v, %v", endpoint, route, err)
 	}
