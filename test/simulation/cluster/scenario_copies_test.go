@@ -54,9 +54,9 @@ func (c blockedConn) Write(b []byte) (int, error) {
 func TestNoSendSucceedsWithOneCopy(t *testing.T) {
 	scenario(t, "one-group,two-copies", func(w *world) {
 		var blocked atomic.Bool
-		w.features = append(w.features, &feature{name: "blocked replication", configure: func(_ *server, c *node.Config) {
+		w.configureNextStarts(func(_ *server, c *node.Config) {
 			c.Env.Network = blockedReplication{c.Env.Network, &blocked}
-		}})
+		})
 		for _, s := range w.servers() {
 			s.stop()
 			s.start()
@@ -86,13 +86,13 @@ func TestNoSendSucceedsWithOneCopy(t *testing.T) {
 
 func TestForcedPromotionChoosesTheCompleteReplica(t *testing.T) {
 	scenario(t, "one-group,short-replica", func(w *world) {
-		w.features = append(w.features, &feature{name: "short mirror", configure: func(s *server, c *node.Config) {
+		w.configureNextStarts(func(s *server, c *node.Config) {
 			configureMirror(s, c)
 			if s.source != nil && s != w.standby[2] {
 				w.must(errOf(config.Set(c.Broker, "fileReservedTime", "0")))
 				w.must(errOf(config.Set(c.Broker, "deleteWhen", time.Now().Format("15"))))
 			}
-		}})
+		})
 		startMirrorOf(w, 3)
 		for _, s := range w.standby[:2] {
 			w.eventually(s.Host+" removes its first log file", func() error {

@@ -123,7 +123,16 @@ func (s *server) load(env environ.Env, own []config.KV) (node.Config, error) {
 			f.configure(s, &c)
 		}
 	}
+	if configure := s.w.scripted.Load(); configure != nil {
+		(*configure)(s, &c)
+	}
 	return c, err
+}
+
+// configureNextStarts lets a script change the configuration of the servers that start from now on. It must not add a feature
+// for that, because running clients read the plan.
+func (w *world) configureNextStarts(configure func(*server, *node.Config)) {
+	w.scripted.Store(&configure)
 }
 
 // start starts the process, and does not wait until it serves.

@@ -40,12 +40,12 @@ func twoSites(t *testing.T, script func(*sites)) {
 		s := &sites{world: w, east: w.servers()[0], west: &server{w: w, Machine: w.network.NewMachine("127.77.2.1")}, options: map[*server]func(*node.Config){}}
 		w.standby = []*server{s.west}
 		maps.Copy(w.settings, map[string]string{"tieredUploadDelay": "1000", "cleanResourceInterval": "1000", "deleteCommitLogFilesInterval": "0"})
-		w.features = append(w.features, &feature{name: "two sites", configure: func(at *server, c *node.Config) {
+		w.configureNextStarts(func(at *server, c *node.Config) {
 			configureMirror(at, c)
 			if c.Broker.Tier.URL = tierOf(at); s.options[at] != nil {
 				s.options[at](c)
 			}
-		}})
+		})
 		s.east.stop()
 		s.east.start()
 		w.awaitHealth()

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/node"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
@@ -68,6 +69,7 @@ type world struct {
 	families  []*laneFamily
 	operator  *virtual.Process
 	session   atomic.Pointer[admin.Conn]
+	scripted  atomic.Pointer[func(*server, *node.Config)] // see configureNextStarts
 
 	// Order of the locks: moving, faulting, mu.
 	moving   vsync.Mutex // held while replicas are moved, or one has lost data: both at once could lose the last copy
