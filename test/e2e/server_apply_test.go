@@ -8,10 +8,15 @@ package e2e
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // definitionsFile returns the path of a new file for --apply.
@@ -28,6 +33,21 @@ func definitionsFile(t *testing.T, text string) string {
 func (s *server) awaitLog(text string, times int) {
 	s.t.Helper()
 	eventually(s.t, "the server prints "+text, func() bool { return strings.Count(s.log.String(), text) >= times })
+}
+
+// awaitVoters waits until all servers vote. Before that, the first server is a majority by itself.
+func (c *cluster) awaitVoters() {
+	c.t.Helper()
+	a, err := admin.New(admin.Config{NameServers: []string{c.servers[0].nameServer}, Dial: testport.Dialer(c.t)})
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	defer func() { _ = a.Close() }()
+	eventually(c.t, "all servers vote", func() bool {
+		state, err := clusteradmin.State(c.t.Context(), a)
+		return err == nil && len(state.Servers) == len(c.servers) &&
+			!slices.ContainsFunc(state.Servers, func(s protocol.ServerState) bool { return !s.Votes })
+	})
 }
 
 func TestNewClusterHasItsDefinitionsAtAllGroupsWhenItStarts(t *testing.T) {
@@ -49,6 +69,7 @@ func TestNewClusterHasItsDefinitionsAtAllGroupsWhenItStarts(t *testing.T) {
 			}
 
 			// Without a majority of the controllers, a server that restarts must not wait for ever.
+			c.awaitVoters()
 			c.servers[1].stop()
 			c.servers[2].stop()
 			c.servers[0].stop()
