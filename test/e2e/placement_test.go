@@ -494,6 +494,17 @@ func testPlacedServersFail(t *testing.T) {
 	load.consume(c.clients(), "readers")()
 }
 
+// clusterState returns the state of the cluster, as this server reports it.
+func (s *server) clusterState() (*clusteradmin.ClusterState, error) {
+	s.t.Helper()
+	a, err := admin.New(admin.Config{NameServers: []string{s.nameServer}, Dial: testport.Dialer(s.t)})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	defer func() { _ = a.Close() }()
+	return clusteradmin.State(s.t.Context(), a)
+}
+
 // Two of four servers are in one rack. They get one of the three votes, so masters are elected when the rack fails.
 func TestRackFails(t *testing.T) { virtual.Test(t, testRackFails) }
 
@@ -508,13 +519,8 @@ func testRackFails(t *testing.T) {
 	load.fill(1)
 	c.flags = append(c.flags, "--rack", "c")
 	added := c.grow(1)[0]
-	a, err := admin.New(admin.Config{NameServers: []string{added.nameServer}, Dial: testport.Dialer(t)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = a.Close() }()
 	eventually(t, "the server in the third rack votes, and one in the first no longer", func() bool {
-		state, err := clusteradmin.State(t.Context(), a)
+		state, err := added.clusterState()
 		return err == nil && slices.ContainsFunc(state.Servers, func(s protocol.ServerState) bool { return s.Addr == added.nameServer && s.Votes }) &&
 			slices.ContainsFunc(state.Servers, func(s protocol.ServerState) bool { return !s.Votes })
 	})

@@ -12,9 +12,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
-	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -38,13 +35,8 @@ func (s *server) awaitLog(text string, times int) {
 // awaitVoters waits until all servers vote. Before that, the first server is a majority by itself.
 func (c *cluster) awaitVoters() {
 	c.t.Helper()
-	a, err := admin.New(admin.Config{NameServers: []string{c.servers[0].nameServer}, Dial: testport.Dialer(c.t)})
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	defer func() { _ = a.Close() }()
 	eventually(c.t, "all servers vote", func() bool {
-		state, err := clusteradmin.State(c.t.Context(), a)
+		state, err := c.servers[0].clusterState()
 		return err == nil && len(state.Servers) == len(c.servers) &&
 			!slices.ContainsFunc(state.Servers, func(s protocol.ServerState) bool { return !s.Votes })
 	})
