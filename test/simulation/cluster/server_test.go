@@ -129,8 +129,8 @@ func (s *server) load(env environ.Env, own []config.KV) (node.Config, error) {
 	return c, err
 }
 
-// configureNextStarts lets a script change the configuration of the servers that start from now on. It must not add a feature
-// for that, because running clients read the plan.
+// configureNextStarts sets the function that changes the configuration of each server that starts from now on. A scenario
+// must not add a feature for this purpose, because running clients read the list of features.
 func (w *world) configureNextStarts(configure func(*server, *node.Config)) {
 	w.scripted.Store(&configure)
 }
