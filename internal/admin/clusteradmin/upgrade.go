@@ -35,9 +35,6 @@ func UpgradeOf(ctx context.Context, a *admin.Conn, brokers []admin.Broker) (all 
 		if i == 0 || s.Finished < all.Finished {
 			all.Finished = s.Finished
 		}
-		if len(s.Waiting) > len(all.Waiting) {
-			all.Waiting = s.Waiting
-		}
 		if s.Automatic && (!all.Automatic || s.SecondsLeft < all.SecondsLeft) {
 			all.Automatic, all.SecondsLeft = true, s.SecondsLeft
 		}

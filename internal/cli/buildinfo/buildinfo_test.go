@@ -44,7 +44,7 @@ func TestFilesNameTheVersionOfTheProgram(t *testing.T) {
 	const inInstall = `(?:goddard[_:]|VERSION=v?|tag=)(\d+\.[\w.-]*?)(?:[_\s\x60])`
 	want := newBuild("", "").Version
 	for _, c := range []struct{ path, pattern string }{
-		{"CHANGELOG.md", `(?s)\A.*?\n## (\d\S*)`}, // the newest release; a section for unreleased changes may precede it
+		{"CHANGELOG.md", `(?m)^## (` + regexp.QuoteMeta(want) + `)$`}, // The section of the next release may precede it.
 		{"deploy/helm/goddard/Chart.yaml", `(?m)^version: (\S+)`},
 		{"deploy/helm/goddard/Chart.yaml", `(?m)^appVersion: "(.+)"`},
 		{"deploy/helm/restore.yaml", `/goddard:(\S+)`},

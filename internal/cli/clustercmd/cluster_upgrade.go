@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -36,7 +35,7 @@ func newClusterUpgradeFinish() *cobra.Command {
 		Long: "Switch to the newest data format. After that, you cannot go back to the previous version. All\n" +
 			"servers and mirrors must run the new version.\n\n" +
 			"Until then the previous version can run again on the same data, and 'goddard cluster describe' shows\n" +
-			"which features are not available yet. Without this command, an upgrade finishes after seven days\n" +
+			"that the upgrade is not finished. Without this command, an upgrade finishes after seven days\n" +
 			"(upgradeFinishDelaySeconds).",
 		Example: "  goddard cluster upgrade finish --dry-run\n  goddard cluster upgrade finish",
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -101,6 +100,6 @@ func upgradeText(s protocol.UpgradeStatus) string {
 	case s.Automatic:
 		next += ", or wait " + left.String()
 	}
-	return fmt.Sprintf("Upgrade:      not finished, so the previous version can run again. Waiting for data format %d: %s\n              To finish, %s\n",
-		s.Newest, strings.Join(s.Waiting, "; "), next)
+	return fmt.Sprintf("Upgrade:      not finished, so the previous version can run again. The features of data format %d wait.\n              To finish, %s\n",
+		s.Newest, next)
 }

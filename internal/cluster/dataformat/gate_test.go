@@ -164,7 +164,7 @@ func TestFormatsOfStateRecords(t *testing.T) {
 		"topic": Base, "offsets": Base, "pop": Pop, "tier": Tier, "move": V4, "journals": V4, "cutover": V4, "compacted": V4,
 		"upgrade": V5, "subgroup": V6, "purge": V6,
 		"agreed": V8, "deletion": V8, "ends": V8, "lite-subscriptions": V8, "members": V8, "provenance": V8, "settings": V8, "tails": V8,
-		"segments": V9, "unknown": V9,
+		"rollouts": V9, "segments": V9, "unknown": V10, "pop-unknown": V10,
 	} {
 		if got := OfState([]byte(kind + "\n{}")); got != want {
 			t.Errorf("kind %s needs format %d, want %d", kind, got, want)
@@ -195,8 +195,8 @@ func TestVersionFile(t *testing.T) {
 	t.Parallel()
 	for content, want := range map[string]string{
 		"3\n": "", "3\r\nmore\n": "", "1": "",
-		"4": "", "5": "", "6": "", "7": "", "8": "", "9": "",
-		"10\n":  "has format 10, and this binary understands formats up to 9",
+		"4": "", "5": "", "6": "", "7": "", "8": "", "9": "", "10": "",
+		"11\n":  "has format 11, and this binary understands formats up to 10",
 		"three": "instead of a number", "-3": "instead of a number", "": "formatVersion",
 	} {
 		g := newGroup(t)
@@ -204,7 +204,7 @@ func TestVersionFile(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err := Open(g.o)
-		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) || errors.Is(err, ErrNewer) != (content == "10\n") {
+		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) || errors.Is(err, ErrNewer) != (content == "11\n") {
 			t.Errorf("%q: %v, want %q", content, err, want)
 		}
 	}

@@ -21,7 +21,7 @@ const (
 	// Base is the format of a directory without a version file, and of a broker that reports none: a RocketMQ broker, or a Goddard that is
 	// older than this package.
 	Base = 2
-	// Pop adds the state records of POP consumers. Their kinds begin with "pop".
+	// Pop adds the state records of POP consumers. Their kind is "pop".
 	Pop = 3
 	// Metadata adds the entries of package metadata to the raft log of the controllers.
 	Metadata = 3
@@ -33,30 +33,32 @@ const (
 	V5 = 5
 	// V6 adds the state records in v6Kinds, and the attributes of consumer groups that need them.
 	V6 = 6
-	// V7 adds fields that version 1.1 would ignore. See Waiting.
+	// V7 adds fields that version 1.1 would ignore.
 	V7 = 7
 	// V8 adds the state records in v8Kinds, and the safe defaults, which version 1.2 would ignore.
 	V8 = 8
 	// V9 adds segments, which hold wanted messages after their log file is removed, the record of skips in the consumer
-	// offsets, and all other kinds of state records.
+	// offsets, and the state records in v9Kinds.
 	V9 = 9
+	// V10 adds all other kinds of state records.
+	V10 = 10
 	// LastAutomatic is the highest format that rises as soon as a feature needs it. Higher formats wait until the upgrade is finished.
 	LastAutomatic = V4
 	// Current is the highest format that this binary understands.
-	Current = V9
+	Current = V10
 )
 
 // Reported returns the format in an optional field of a request or response, which is 0 if the sender did not set it.
 func Reported(field int) int { return max(field, Base) }
 
 // OfState returns the format that a state record needs. The first line of its content is its kind. A kind that is not named here needs
-// V9, so a new kind cannot be copied into an unmarked directory by mistake.
+// V10, so a new kind cannot be copied into an unmarked directory by mistake.
 func OfState(content []byte) int {
 	kind, _, _ := bytes.Cut(content, []byte{'\n'})
 	switch {
 	case slices.Contains(baseKinds, string(kind)):
 		return Base
-	case bytes.HasPrefix(kind, []byte("pop")):
+	case string(kind) == "pop":
 		return Pop
 	case string(kind) == "tier":
 		return Tier
@@ -68,9 +70,13 @@ func OfState(content []byte) int {
 		return V6
 	case slices.Contains(v8Kinds, string(kind)):
 		return V8
+	case slices.Contains(v9Kinds, string(kind)):
+		return V9
 	}
-	return V9
+	return V10
 }
+
+var v9Kinds = []string{"rollouts", "segments"}
 
 var v8Kinds = []string{"agreed", "deletion", "ends", "lite-subscriptions", "members", "provenance", "settings", "tails"}
 

@@ -26,7 +26,7 @@ type UpgradeStatus struct {
 	Blockers []UpgradeBlocker `json:"obstacles,omitempty"`
 
 	// Only brokers set the following fields.
-	Waiting []string `json:"waiting,omitempty"` // the features that need a higher format than Finished
+
 	// Automatic is set if the upgrade finishes by itself after SecondsLeft without blockers.
 	Automatic   bool  `json:"automatic,omitempty"`
 	SecondsLeft int64 `json:"secondsLeft,omitempty"`

@@ -26,7 +26,7 @@ func TestScriptsOfEarlierReleases(t *testing.T) {
 	if got := run(t, c, "", "group", "check", "-o", "json"); !strings.Contains(got.out, `"groups":0`) || !strings.Contains(got.out, `"groupNames":[]`) {
 		t.Errorf("group check: %+v", got)
 	}
-	if got := must(t, c, "", "cluster", "describe", "-o", "json"); !strings.Contains(got, `"dataFormat":9,"storedDataFormat":2,"lowestDataFormat":9`) {
+	if got := must(t, c, "", "cluster", "describe", "-o", "json"); !strings.Contains(got, `"dataFormat":10,"storedDataFormat":2,"lowestDataFormat":10`) {
 		t.Errorf("cluster describe: %s", got)
 	}
 }

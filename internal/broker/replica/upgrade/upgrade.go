@@ -105,8 +105,6 @@ func (u *Upgrade) Status(ctx context.Context) protocol.UpgradeStatus {
 	if s.Finished = min(s.Finished, u.d.Format.Finished()); s.Finished == s.Newest {
 		return s
 	}
-	// Features depend on the broker's own format. s.Finished is lower if the controllers have not reported theirs.
-	s.Waiting = dataformat.Waiting(u.d.Format.Finished())
 	s.Mirror = u.d.Mirrors()
 	if len(blockers) == 0 && !s.Mirror { // the brokers of a mirror form no group yet
 		var err error

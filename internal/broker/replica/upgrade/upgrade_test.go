@@ -216,10 +216,9 @@ func TestFeaturesInUseDoNotWaitForOlderControllers(t *testing.T) {
 			return protocol.UpgradeStatus{Blockers: []protocol.UpgradeBlocker{{Step: "upgrade", Older: true}}}, nil
 		}
 		m.start()
-		m.noError(m.d.Format.Raise(dataformat.V5))
-		waiting := m.Status(m.t.Context()).Waiting
-		if len(waiting) != len(dataformat.Waiting(dataformat.V5)) {
-			m.t.Errorf("waiting at format 5: %q", waiting)
+		m.noError(m.d.Format.Raise(dataformat.V9))
+		if s := m.Status(m.t.Context()); len(s.Blockers) != 1 || m.d.Format.Finished() != dataformat.V9 {
+			m.t.Errorf("status %+v, finished format %d", s, m.d.Format.Finished())
 		}
 	})
 }
