@@ -56,6 +56,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/table/stats"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/hold"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/lost"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/retain"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/scrub"
 	"github.com/goddard-mq/goddard/internal/broker/view/brokermetrics"
@@ -119,6 +120,7 @@ type Broker struct {
 	deleted  *scrub.Deleted
 	holds    *hold.Service
 	losses   losses
+	lost     *lost.Ledger
 	gate     router.Gate
 
 	// The following parts hold the state of connected clients.
@@ -220,6 +222,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.createRegistrar,
 		b.createIsolation,
 		b.addLocalTables,
+		b.openLedger,
 		b.openProvenance,
 		b.openTier,
 		b.createCompactor,

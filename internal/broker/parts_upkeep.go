@@ -22,6 +22,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/compact"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/diskshare"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/hold"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/lost"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/purge"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/retain"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/scrub"
@@ -35,12 +36,36 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
+// openLedger opens the record of lost messages.
+func (b *Broker) openLedger(_ context.Context, d *Deps) error {
+	b.lost = lost.Open(lost.Deps{
+		Logger:  b.log,
+		FS:      d.FS,
+		Root:    b.cfg.Load().Store.Root,
+		Clock:   d.Clock,
+		Readers: b.readers,
+		Resends: func(topic string) protocol.Resends { return b.resendHandler().Of(topic) },
+	})
+	b.state.Add(state.Component{
+		Name: "lost messages",
+		Expired: func(removals []store.Removal, why store.Cause) {
+			// Where messages move, package retain knows which of them were wanted, and records these itself.
+			if cause, early := lost.Cause(why); early && b.state.Leads() && !b.tier.Segments.Moving() {
+				b.lost.RemovedFromLog(cause, removals, &b.cfg.Load().Store.Retention)
+			}
+		},
+		Cleaned: b.lost.Save,
+	})
+	return nil
+}
+
 // createCompactor adds the compacted topics to the list of tables.
 func (b *Broker) createCompactor(_ context.Context, d *Deps) error {
 	c := compact.New(compact.Deps{
 		Logger: b.log, Files: compactfile.Files{FS: d.FS, Root: b.cfg.Load().Store.Root}, Topics: b.topics, CopyAgain: b.state.CopyAgain,
 		Config: func() *compact.Config { return &b.shares.Load().Compaction },
 		Others: b.otherCompactors,
+		Lost:   b.lost,
 	})
 	b.tier.Compactor = c
 	b.state.Add(state.Component{
@@ -171,6 +196,7 @@ func (b *Broker) openSegments(_ context.Context, d *Deps) (err error) {
 		State:       b.state,
 		Format:      b.format,
 		Disks:       cmp.Or(d.Disks, new(diskshare.Ledger)),
+		Lost:        b.lost,
 		TopicExists: b.topics.Exists,
 		TopicRetention: func(name string) time.Duration {
 			if t := b.topics.Get(name); t != nil {
@@ -292,6 +318,7 @@ func (b *Broker) openTier(_ context.Context, d *Deps) (err error) {
 	}
 	deps := tier.Deps{
 		Provenance: b.provenance,
+		Lost:       b.lost,
 		Logger:     b.log, FS: d.FS, Root: cfg.Store.Root, Group: cfg.Identity.Name, Archive: a, Topics: b.topics, Log: tierLog{b.state, b.format, b.offsets},
 		Config: func() *tier.Config { return &b.shares.Load().Tier }, AllowJournal: b.state.AllowJournal,
 	}

@@ -28,6 +28,7 @@ const (
 	NameClash      Kind = "name_clash"
 	ReplicaBehind  Kind = "replica_behind"
 	Incomplete     Kind = "incomplete_segments"
+	MessagesLost   Kind = "messages_lost"
 	SendsRefused   Kind = "sends_refused"
 	SendsFailed    Kind = "sends_failed"
 	TopicRefused   Kind = "topic_refused"
@@ -54,6 +55,7 @@ func Kinds() []Kind {
 		NotChecked, NoMajority, NoLeader, NoMaster, ServerDown, ServerImpaired, NameClash, ReplicaBehind, Incomplete,
 		SendsRefused, SendsFailed, TopicRefused, DiskFull, DiskTooSmall, TierLate, BackupLate, MirrorStopped, MirrorConflict,
 		MirrorBehind, Certificate, Unprotected, UpgradeOpen, Undecided, NoMembers, NoProgress, DeadLetters, GroupStopped,
+		MessagesLost,
 	}
 	for _, fault := range protocol.FaultKinds {
 		kinds = append(kinds, Kind(fault))
@@ -66,7 +68,7 @@ type Severity string
 
 // These are the severities.
 const (
-	Error   Severity = "error"   // Messages are refused or at risk, or nothing is known.
+	Error   Severity = "error"   // Messages are refused, lost or at risk, or nothing is known.
 	Warning Severity = "warning" // A person must act.
 	Notice  Severity = "notice"  // Nobody must act now.
 )

@@ -37,6 +37,7 @@ func Judge(f *Facts, w Words) []Finding {
 	j.nameServers()
 	j.mirror()
 	j.brokers()
+	j.losses()
 	j.disks()
 	j.missingBrokers()
 	j.replicas()

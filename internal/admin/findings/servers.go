@@ -87,11 +87,11 @@ func (j *judgement) unknownBrokers() {
 	}
 }
 
-// recallTopics adds what the server that judges has found about topics, for a caller that may not ask the brokers.
+// recallTopics adds what the server that judges has found about topics and losses, for a caller that may not ask the brokers.
 func (j *judgement) recallTopics() {
 	h, current := HistoryIn(j.Reports)
 	for _, e := range h {
-		if current && e.Scope == OfTopic && e.Until.IsZero() {
+		if current && (e.Scope == OfTopic || e.Kind == MessagesLost) && e.Until.IsZero() {
 			j.list = append(j.list, e.Finding)
 		}
 	}

@@ -108,6 +108,10 @@ var causes = []cause{
 		o.single()
 		o.reportState(protocol.IncompleteQueuesKey, "1")
 	}},
+	{findings.MessagesLost, findings.Error, "a broker reports lost messages", "", func(o *outage) {
+		o.single()
+		o.reportState(protocol.LostKey, fmt.Sprintf(`[{"topic":"orders","group":"billing","cause":"damage","messages":7,"first":%d}]`, time.Now().UnixMilli()))
+	}},
 	{findings.SendsRefused, findings.Error, "the disk is full", describe, func(o *outage) {
 		o.single()
 		o.Servers[0].Disk.Fill(100<<30, 95)

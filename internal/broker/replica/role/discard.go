@@ -20,7 +20,7 @@ import (
 
 // ownFiles are the files that a broker writes in the directory of its store, apart from its messages and the directory config.
 var ownFiles = append(dataformat.PeerFiles(),
-	"brokerIdentity", "brokerName.json", epochFileName, "retention.json", "scrub.json", "abort", "lock", "formatVersion",
+	"brokerIdentity", "brokerName.json", epochFileName, "retention.json", "scrub.json", "lost.json", "abort", "lock", "formatVersion",
 	inventory.FileName, inventory.DuplicatesDir, provenance.FileName)
 
 // Discard deletes the store of a closed broker that has left its group. It keeps messages that were set aside, and files that are not a

@@ -30,6 +30,7 @@ var localFiles = slices.Concat(essentialFiles, dataformat.PeerFiles(), []string{
 	retentionFile,
 	sharedFile,
 	"brokerName.json",
+	"lost.json",
 	"scrub.json",
 	"storeId",
 	"config/lostLog.json",

@@ -17,6 +17,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/lost"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/store/compactfile"
@@ -46,6 +47,7 @@ type Deps struct {
 	Files  compactfile.Files
 	Config func() *Config
 	Topics Topics
+	Lost   *lost.Ledger // may be nil
 	// CopyAgain asks for a call of Fetch. It must not block.
 	CopyAgain func()
 	// Others returns the other brokers of the group, from which a master replaces damaged segments. It may be nil.

@@ -179,6 +179,9 @@ func (c *Compactor) repair(name store.QueueName) (damage error) {
 		if err := w.commit(0); err != nil {
 			return err
 		}
+		if c.leads.Load() {
+			c.d.Lost.Add(protocol.LostByDamage, name.Topic, int64(s.Count))
+		}
 	}
 	return damage
 }

@@ -129,14 +129,18 @@ func (s *Segments) awaitsRepair(f fault) bool {
 	return r.ID == f.block.owner.ID && slices.ContainsFunc(missing, f.block.overlaps)
 }
 
-// noteLoss remembers that the master has given up some offsets of a range.
-func (h *holes) noteLoss(id int64, lost span) {
+// noteLoss remembers that the master has given up some offsets of a range, and reports whether that is new.
+func (h *holes) noteLoss(id int64, gone span) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.lost == nil {
 		h.lost = map[int64][]span{}
 	}
-	h.lost[id] = append(h.lost[id], lost)
+	if slices.Contains(h.lost[id], gone) {
+		return false
+	}
+	h.lost[id] = append(h.lost[id], gone)
+	return true
 }
 
 // isLost reports whether the master has given up messages of a block, which may be nil.

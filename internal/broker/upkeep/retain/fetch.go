@@ -19,6 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/compact"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/lost"
 	"github.com/goddard-mq/goddard/internal/observe/events"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -237,9 +238,7 @@ func (f *fetcher) fetch(ctx context.Context, r Range, hole span) (fetchErr, writ
 			if !f.s.leads.Load() || ctx.Err() != nil || (f.silent != nil && waited < lostAfter) {
 				return err, nil
 			}
-			f.s.holes.noteLoss(r.ID, span{hole.from, next})
-			f.s.d.Logger.Error("messages in segments are lost, because no broker of the group has them; consumers skip them",
-				"topic", r.Topic, "queue", r.Queue, "first", hole.from, "messages", next-hole.from, events.Deletion.Attr())
+			f.s.reportLoss(r, span{hole.from, next})
 		}
 		next = min(next, hole.to)
 		if err := f.w.add(o, span{hole.from, next}, records); err != nil {
@@ -248,6 +247,18 @@ func (f *fetcher) fetch(ctx context.Context, r Range, hole span) (fetchErr, writ
 		hole.from = next
 	}
 	return nil, nil
+}
+
+// reportLoss reports the offsets of a range that the master gives up. It leaves out those that an attempt has reported
+// whose segment could not be written.
+func (s *Segments) reportLoss(r Range, gone span) {
+	if !s.holes.noteLoss(r.ID, gone) {
+		return
+	}
+	s.d.Logger.Error("messages in segments are lost, because no broker of the group has them; consumers skip them",
+		"topic", r.Topic, "queue", r.Queue, "first", gone.from, "messages", gone.to-gone.from, events.Deletion.Attr())
+	removal := store.Removal{Topic: r.Topic, QueueID: r.Queue, From: gone.from, To: gone.to}
+	s.d.Lost.Record(protocol.LostByDamage, lost.Part{Removal: removal, Whole: r.Whole})
 }
 
 var errNobodyHas = errors.New("no other broker has the messages")

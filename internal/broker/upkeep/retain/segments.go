@@ -16,6 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/compact"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/diskshare"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/hold"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/lost"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
@@ -44,6 +45,7 @@ type Deps struct {
 	State        *state.State
 	Format       *dataformat.Gate
 	Disks        *diskshare.Ledger
+	Lost         *lost.Ledger
 	// TopicExists reports whether the broker has a topic or a lite topic.
 	TopicExists func(name string) bool
 	// TopicRetention returns the own retention time of a topic, or 0.

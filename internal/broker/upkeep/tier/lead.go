@@ -11,6 +11,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Lead is called when the broker becomes the master. It makes the queues continue where the catalog ends.
@@ -60,6 +61,13 @@ func (t *Tier) cutToLog(s *store.Store) error {
 	}
 	t.d.Logger.Error("the log ends before the last messages in the tiered store; these cannot be read any more, but their objects are not deleted",
 		"topics", cut, "log_end", s.LogEnd(), "old_catalog", old)
+	for _, name := range cut {
+		var messages int64
+		for id, end := range before.topics[name].ends {
+			messages += end - c.topics[name].ends[id]
+		}
+		t.d.Lost.Add(protocol.LostByElection, name, messages)
+	}
 	t.mu.Lock()
 	t.replaceLocked(c)
 	t.mu.Unlock()

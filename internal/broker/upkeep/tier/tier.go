@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/lost"
 	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/disk/provenance"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
@@ -28,6 +29,7 @@ const Kind = "tier"
 
 // Deps holds the dependencies of a Tier.
 type Deps struct {
+	Lost    *lost.Ledger // may be nil
 	Logger  *slog.Logger
 	FS      vfs.FS
 	Root    string // is the root directory of the store
