@@ -19,6 +19,7 @@ import (
 	"slices"
 	"sync"
 	"time"
+	"unicode/utf8"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/admin"
@@ -50,7 +51,8 @@ type User struct {
 	Rounds  int       `json:"rounds"`
 	Changed time.Time `json:"changed"` // identifies the password; sessions end with it
 
-	ByKey bool `json:"-"` // authenticated by a secret key, see callerOf; only Name is set
+	Disabled bool `json:"-"` // locked out
+	ByKey    bool `json:"-"` // authenticated by a secret key, see callerOf; only Name is set
 	// Namespace is the one to which the user is confined, or "". Role then applies only within that namespace.
 	Namespace string `json:"-"`
 	// Person is set for a user of single sign-on. Of the other fields, only Name, Role and Namespace are set then.
@@ -174,14 +176,17 @@ func newPassword() string {
 
 var userName = regexp.MustCompile(`^[A-Za-z0-9._@-]{1,64}$`)
 
+// ValidName reports whether a user with this name can have a password.
+func ValidName(name string) bool { return userName.MatchString(name) }
+
 // WithPassword returns a user without a role.
 func WithPassword(name, password string, rounds int) (u User, err error) {
 	switch {
-	case !userName.MatchString(name):
+	case !ValidName(name):
 		return u, apierror.Invalid("a user name has 1 to 64 letters, digits or characters of . _ @ -")
 	case password == "":
 		return u, apierror.Invalid("a new user needs a password")
-	case len(password) < minPassword:
+	case utf8.RuneCountInString(password) < minPassword:
 		return u, apierror.Invalid("a password needs at least %d characters", minPassword)
 	}
 	u = User{Name: name, Salt: make([]byte, 16), Rounds: rounds, Changed: time.Now()}
@@ -206,7 +211,10 @@ func (u *Users) logins(name string, disabled bool) (list []User) {
 		if p.Limit != auth.NoRole && stored.Role.Includes(p.Limit) {
 			stored.Role = p.Limit
 		}
-		list = append(list, User{Name: p.User, Role: Role(stored.Role), Salt: p.Salt, Hash: p.Hash, Rounds: p.Rounds, Changed: p.Changed, Namespace: confined})
+		list = append(list, User{
+			Name: p.User, Role: Role(stored.Role), Disabled: stored.Disabled, Namespace: confined,
+			Salt: p.Salt, Hash: p.Hash, Rounds: p.Rounds, Changed: p.Changed,
+		})
 	}
 	for _, x := range pending {
 		list = append(list, x.User)
@@ -263,9 +271,9 @@ func (u *Users) Find(name string, changed time.Time) (User, bool) {
 	return User{}, false
 }
 
-// Verify returns the user with a name and password.
+// Verify returns the user with a name and password, and whether it may log in. A user who is locked out may not.
 func (u *Users) Verify(name, password string) (User, bool) {
-	list := slices.DeleteFunc(u.logins(name, false), func(x User) bool { return x.Name != name })
+	list := slices.DeleteFunc(u.logins(name, true), func(x User) bool { return x.Name != name })
 	if len(list) == 0 {
 		list = []User{{Salt: make([]byte, 16), Rounds: u.Rounds}} // as slow as for a user that exists
 	}
@@ -273,7 +281,7 @@ func (u *Users) Verify(name, password string) (User, bool) {
 	defer func() { <-u.hashes }()
 	for _, x := range list {
 		if hash, err := hashOf(password, x.Salt, x.Rounds); err == nil && subtle.ConstantTimeCompare(hash, x.Hash) == 1 {
-			return x, true
+			return x, !x.Disabled
 		}
 	}
 	return User{}, false

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
@@ -72,6 +73,9 @@ func Text(p *display.Printer, err error) string {
 		if text := p.T(absent.Error()); errors.Is(err, absent) && text != absent.Error() {
 			return text + " (" + err.Error() + ")"
 		}
+	}
+	if e, ok := errors.AsType[*protocol.Error](err); ok && e.Remark != "" { // The HTTP status stands for the broker's code.
+		return strings.ReplaceAll(err.Error(), e.Error(), e.Remark)
 	}
 	return err.Error()
 }

@@ -51,7 +51,7 @@ func (s *Server) routes(table []*api.Operation) http.Handler {
 	pages := view.NewPages()
 	mux := http.NewServeMux()
 	for _, o := range table {
-		mux.Handle(o.Method+" "+api.Prefix+o.Path, s.endpoint(o))
+		mux.Handle(o.Method+" "+api.Prefix+o.Path, s.endpoint(o, pages))
 		if o.Page != "" {
 			path := o.Path
 			if path == "/overview" {
@@ -106,7 +106,7 @@ func secured(next http.Handler) http.Handler {
 }
 
 // endpoint returns the handler of an operation for programs and scripts.
-func (s *Server) endpoint(o *api.Operation) http.Handler {
+func (s *Server) endpoint(o *api.Operation, pages *view.Pages) http.Handler {
 	return api.WithinBudget(func(w *api.MeteredWriter, r *http.Request) {
 		u, err := s.authenticate(w, r, o)
 		if err != nil {
@@ -114,6 +114,10 @@ func (s *Server) endpoint(o *api.Operation) http.Handler {
 			return
 		}
 		call, out, err := s.run(w, r, o, u)
+		if err != nil && o.Media != nil && view.WantsPage(r) { // A browser shows no reason for a failed download.
+			pages.Fail(w, r, call, err)
+			return
+		}
 		if err != nil {
 			writeError(w, r, err)
 			return
@@ -347,31 +351,6 @@ func (s *Server) notFound(w http.ResponseWriter, r *http.Request, pages *view.Pa
 		return
 	}
 	writeError(w, r, err)
-}
-
-// serveLoginPage shows the login form, with the reason if a page has refused the browser's session.
-func (s *Server) serveLoginPage(w http.ResponseWriter, r *http.Request, pages *view.Pages) {
-	reason := ""
-	if api.SessionOf(r) != "" && r.URL.Query().Has("next") {
-		reason = UnknownSession
-	}
-	pages.Login(w, r, http.StatusOK, reason)
-}
-
-func (s *Server) serveLogin(w http.ResponseWriter, r *http.Request, pages *view.Pages) {
-	r.Body = http.MaxBytesReader(w, r.Body, 64<<10)
-	u, ok, retry := s.login(r, strings.TrimSpace(r.PostFormValue("name")), r.PostFormValue("password"))
-	switch {
-	case retry > 0:
-		w.Header().Set("Retry-After", strconv.Itoa(int(math.Ceil(retry.Seconds()))))
-		pages.Login(w, r, http.StatusTooManyRequests, "Too many wrong passwords. Wait a moment, then try again.")
-		return
-	case !ok:
-		pages.Login(w, r, http.StatusUnauthorized, "The name or the password is wrong.")
-		return
-	}
-	setSessionCookie(w, r, s.startSession(r.Context(), u), view.IsSecure(r))
-	view.Redirect(w, r, view.OwnPath(r.PostFormValue("next")), http.StatusSeeOther)
 }
 
 func (s *Server) serveLogout(w http.ResponseWriter, r *http.Request, pages *view.Pages) {

@@ -46,13 +46,16 @@ func withLinks(page []byte, r *http.Request) []byte {
 
 // Redirect sends the client to a path of the console. A script that connects directly gets the path as it is.
 func Redirect(w http.ResponseWriter, r *http.Request, path string, status int) {
-	browser := strings.Contains(r.Header.Get("Accept"), "text/html") || r.Header.Get("X-Forwarded-For") != ""
+	browser := WantsPage(r) || r.Header.Get("X-Forwarded-For") != ""
 	if browser || PrefixOf(r) != "" {
 		path = rootOf(r) + path
 	}
 	w.Header().Set("Location", path) // http.Redirect would make it absolute
 	w.WriteHeader(status)
 }
+
+// WantsPage reports whether a request comes from a browser that follows a link.
+func WantsPage(r *http.Request) bool { return strings.Contains(r.Header.Get("Accept"), "text/html") }
 
 // IsSecure reports whether the browser uses TLS, also with a proxy between.
 func IsSecure(r *http.Request) bool {

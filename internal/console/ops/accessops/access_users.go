@@ -17,6 +17,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
+	"github.com/goddard-mq/goddard/internal/console/account"
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/apierror"
 	"github.com/goddard-mq/goddard/internal/console/display"
@@ -123,6 +124,8 @@ type accessUserPage struct {
 	accessUser
 	// MayLogIn is set if a password would let the user log in to this console.
 	MayLogIn bool `json:"-"`
+	// OddName is set if the console accepts no login with the user's name.
+	OddName bool `json:"-"`
 }
 
 func ShowAccessUser(ctx context.Context, c *api.Call, in *userQuery) (*accessUserPage, error) {
@@ -130,17 +133,19 @@ func ShowAccessUser(ctx context.Context, c *api.Call, in *userQuery) (*accessUse
 	if err != nil {
 		return nil, err
 	}
-	return &accessUserPage{accessUserOf(u), sharesUsers(c) && u.HasRole()}, nil
+	return &accessUserPage{accessUser: accessUserOf(u), MayLogIn: sharesUsers(c) && u.HasRole(), OddName: !account.ValidName(u.Name)}, nil
 }
 
 // sharesUsers reports whether the users of the console are those of access control.
 func sharesUsers(c *api.Call) bool { return c.Users.Directory.Guard() != nil }
 
+var errLockOut = apierror.Invalid("you would lock yourself out: log in as another administrator for this change")
+
 // changeAccess sends a command, and returns a result that leads to the page of its user.
 func changeAccess(ctx context.Context, c *api.Call, command auth.Command) (*api.Done, error) {
 	locksOut := command.Op == auth.OpDelete || command.Role != nil && *command.Role != auth.Admin || command.Disabled != nil && *command.Disabled
 	if locksOut && command.Name == c.User.Name && sharesUsers(c) {
-		return nil, apierror.Invalid("you would lock yourself out: log in as another administrator for this change")
+		return nil, errLockOut
 	}
 	// Programs, which have no session, may rely on the API to end a confinement.
 	command.KeepConfined = c.Session != ""

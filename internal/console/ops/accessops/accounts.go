@@ -22,7 +22,12 @@ type userRow struct {
 	Role    account.Role `json:"role" enum:"viewer|operator|admin" doc:"role of the user"`
 	Changed time.Time    `json:"passwordChanged" doc:"time at which the password was last set"`
 
+	Disabled  bool   `json:"disabled,omitempty" doc:"true if the user is locked out"`
 	Namespace string `json:"namespace,omitempty" doc:"namespace to which the user is confined, and in which alone the role applies; absent if the user is not confined"`
+}
+
+func userRowOf(u account.User) userRow {
+	return userRow{Name: u.Name, Role: u.Role, Changed: u.Changed, Disabled: u.Disabled, Namespace: u.Namespace}
 }
 
 type usersQuery struct {
@@ -33,7 +38,7 @@ type usersQuery struct {
 func ListUsers(_ context.Context, c *api.Call, in *usersQuery) (*userList, error) {
 	list := &userList{Users: []userRow{}}
 	for _, u := range c.Users.All() {
-		list.Users = append(list.Users, userRow{u.Name, u.Role, u.Changed, u.Namespace})
+		list.Users = append(list.Users, userRowOf(u))
 	}
 	api.Sort(c, list.Users, in.Sort, in.Ordering,
 		api.LowestFirst("name", func(u userRow) string { return u.Name }),
@@ -67,6 +72,9 @@ func ChangeUser(ctx context.Context, c *api.Call, in *userChange) (*api.Done, er
 	if !c.Users.Exists(in.Name) {
 		return nil, apierror.Missing("there is no user %s", in.Name)
 	}
+	if demotes := in.Role != "" && in.Role != account.Manager; demotes && in.Name == c.User.Name && c.Session != "" {
+		return nil, errLockOut
+	}
 	err := c.Users.Set(ctx, in.Name, in.Role, in.Password)
 	return &api.Done{Message: c.Say("User %s was changed.", in.Name), Location: "/users"}, err
 }
@@ -80,7 +88,7 @@ func DeleteUser(ctx context.Context, c *api.Call, in *userQuery) (*api.Done, err
 }
 
 func ShowAccount(_ context.Context, c *api.Call, _ *api.None) (*userRow, error) {
-	return &userRow{c.User.Name, c.User.Role, c.User.Changed, c.User.Namespace}, nil
+	return new(userRowOf(c.User)), nil
 }
 
 type passwordChange struct {

@@ -171,6 +171,8 @@ func (q queueRow) Count() int64 { return max(q.End-q.First, 0) }
 type topicGroup struct {
 	Name string `json:"name" doc:"name of the consumer group"`
 	Lag  int64  `json:"unreadMessages" doc:"lag: number of messages of this topic that the group has not consumed yet"`
+
+	Deleted bool `json:"deleted,omitempty" doc:"true if the group was deleted, and only its offsets are left"`
 }
 
 type topicSettings struct {
@@ -245,9 +247,14 @@ func ShowTopic(ctx context.Context, c *api.Call, in *topicQuery) (*TopicPage, er
 		return nil, err
 	}
 	groups = slices.DeleteFunc(groups, func(group string) bool { return naming.IsSystemGroup(group) || !c.MaySee(group) })
+	p.Size, _ = topicadmin.Size(ctx, c.Admin, c.Target, in.Topic) // Java brokers do not know the request
 	p.Consumers = make([]topicGroup, len(groups))
 	parallel.For(api.MaxParallel, len(groups), func(i int) {
 		p.Consumers[i].Name = groups[i]
+		if p.Size != nil && !protocol.IsLMQ(groups[i]) { // Java brokers would send all their groups each time.
+			_, err := groupadmin.Group(ctx, c.Admin, c.Target, groups[i])
+			p.Consumers[i].Deleted = errors.Is(err, groupadmin.ErrNoGroup)
+		}
 		stats, _ := groupadmin.ConsumeStats(ctx, c.Admin, c.Target, groups[i], in.Topic)
 		if stats != nil {
 			for _, o := range stats.OffsetTable {
@@ -256,7 +263,6 @@ func ShowTopic(ctx context.Context, c *api.Call, in *topicQuery) (*TopicPage, er
 		}
 	})
 	p.Groups = len(groups)
-	p.Size, _ = topicadmin.Size(ctx, c.Admin, c.Target, in.Topic) // Java brokers do not know the request
 	p.Messages = withoutGaps(p.Messages, p.Size)
 	configs, err := topicadmin.TopicConfigs(ctx, c.Admin, c.Target, in.Topic)
 	if err = c.Partial(err); err != nil {
