@@ -7,11 +7,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"sync"
+
+	"github.com/gofrs/flock"
 
 	"github.com/goddard-mq/goddard/internal/text/dirname"
 	"github.com/goddard-mq/goddard/internal/text/textfile"
@@ -71,16 +72,13 @@ const broadcastInstance = "DEFAULT"
 //	<dir>/<client id>/<group>/offsets.lock      locked while a consumer uses the files
 type progressFile struct {
 	name string
-	lock io.Closer
+	lock *flock.Flock
 
 	// mu guards the fields below.
 	mu      sync.Mutex
 	offsets map[protocol.MessageQueue]int64
 	changed bool
 }
-
-// errLocked is returned by lockFile if the file is in use.
-var errLocked = errors.New("the file is locked")
 
 // progressData is the JSON content of a broadcasting consumer's offsets file. It corresponds to RocketMQ's class
 // OffsetSerializeWrapper.
@@ -102,12 +100,13 @@ func openProgressFile(dir, clientID, group string) (*progressFile, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create the directory for the progress of the consumer, another can be set with OffsetDir: %w", err)
 	}
-	lock, err := lockFile(filepath.Join(dir, "offsets.lock"))
-	if errors.Is(err, errLocked) {
-		err = fmt.Errorf("another consumer of group %s on this machine has the client id %s, choose another Instance: %w", group, clientID, err)
-	}
-	if err != nil {
-		return nil, err
+	lock := flock.New(filepath.Join(dir, "offsets.lock"), flock.SetPermissions(0o644))
+	switch locked, err := lock.TryLock(); {
+	case err != nil:
+		return nil, fmt.Errorf("lock the progress of the consumer: %w", err)
+	case !locked:
+		return nil, fmt.Errorf("another consumer of group %s on this machine has the client id %s, choose another Instance: %s is locked",
+			group, clientID, lock.Path())
 	}
 	p := &progressFile{name: filepath.Join(dir, "offsets.json"), lock: lock}
 	if p.offsets, err = readProgress(p.name, p.name+".bak"); err != nil {

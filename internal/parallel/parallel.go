@@ -4,10 +4,7 @@
 // Package parallel runs the iterations of a loop on a limited number of goroutines.
 package parallel
 
-import (
-	"sync"
-	"sync/atomic"
-)
+import "golang.org/x/sync/errgroup"
 
 // For calls f for each number from 0 to n-1, and returns when all calls have returned. At most limit calls run at the
 // same time; limit must be positive. The numbers are handed out in ascending order. If n is 1, For starts no goroutine.
@@ -16,20 +13,12 @@ func For(limit, n int, f func(i int)) {
 		f(0)
 		return
 	}
-	var taken atomic.Int64
-	var workers sync.WaitGroup
-	for range min(limit, n) {
-		workers.Go(func() {
-			for {
-				i := int(taken.Add(1)) - 1
-				if i >= n {
-					return
-				}
-				f(i)
-			}
-		})
+	var calls errgroup.Group
+	calls.SetLimit(limit)
+	for i := range n {
+		calls.Go(func() error { f(i); return nil })
 	}
-	workers.Wait()
+	_ = calls.Wait()
 }
 
 // Each is like [For], but calls f with the index and the value of each item.

@@ -303,7 +303,7 @@ func (c *consumer) count(t *tally, body []byte, now time.Time) error {
 		t.messages++
 		t.bytes += int64(n)
 		if c.cfg.Follow {
-			t.latency.Record(now.Sub(time.UnixMilli(r.BornTimestamp)))
+			t.record(now.Sub(time.UnixMilli(r.BornTimestamp)))
 		}
 		body = body[n:]
 	}

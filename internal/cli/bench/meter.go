@@ -10,13 +10,15 @@ import (
 	"sync"
 	"time"
 
+	"github.com/HdrHistogram/hdrhistogram-go"
+
 	"github.com/goddard-mq/goddard/internal/sleep"
 )
 
 // tally holds the counters of an interval.
 type tally struct {
-	latency  Histogram
-	messages int64 // successful messages
+	latency  *hdrhistogram.Histogram // nil without a latency
+	messages int64                   // successful messages
 	bytes    int64
 	requests int64           // requests with a response
 	failures map[int32]int64 // failed messages by response code
@@ -27,7 +29,7 @@ type tally struct {
 }
 
 func (t *tally) add(o *tally) {
-	t.latency.Add(&o.latency)
+	t.addLatencies(o)
 	t.messages += o.messages
 	t.bytes += o.bytes
 	t.addFailures(o)
@@ -62,7 +64,7 @@ func (t *tally) failed() int64 {
 	return n
 }
 
-// maxRecorders limits the memory: a recorder has about 60 KiB. Further connections
+// maxRecorders limits the memory: a recorder has about 40 KiB. Further connections
 // share recorders.
 const maxRecorders = 64
 
@@ -169,7 +171,7 @@ func (m *meter) nextMark(last, begin, end time.Time) (next time.Time, warm bool)
 // messages do not count, because the time does not.
 func (m *meter) finish() {
 	rest := m.collect()
-	m.total.latency.Add(&rest.latency)
+	m.total.addLatencies(rest)
 	m.total.addFailures(rest)
 }
 
@@ -179,8 +181,8 @@ func (m *meter) print(at, took time.Duration, t *tally, warm bool) {
 	}
 	s := took.Seconds()
 	line := fmt.Sprintf("%6.1fs %10.0f msg/s %8.1f MB/s", at.Seconds(), float64(t.messages)/s, float64(t.bytes)/s/1e6)
-	if t.latency.Count() > 0 {
-		line += fmt.Sprintf("  p50 %s  p99 %s  max %s", millis(t.latency.Percentile(50)), millis(t.latency.Percentile(99)), millis(t.latency.Max()))
+	if l := latencyOf(t.latency); l != nil {
+		line += fmt.Sprintf("  p50 %.2f ms  p99 %.2f ms  max %.2f ms", l.P50, l.P99, l.Max)
 	}
 	if n := t.failed() + t.lost; n > 0 {
 		line += fmt.Sprintf("  failed %d", n)
@@ -190,5 +192,3 @@ func (m *meter) print(at, took time.Duration, t *tally, warm bool) {
 	}
 	_, _ = fmt.Fprintln(m.out, line)
 }
-
-func millis(d time.Duration) string { return fmt.Sprintf("%.2f ms", float64(d)/1e6) }

@@ -348,7 +348,7 @@ func (n *session) answered(c *remoting.Command, took time.Duration) {
 	defer n.rec.mu.Unlock()
 	t := n.rec.now
 	t.requests++
-	t.latency.Record(took)
+	t.record(took)
 	if c.Code != protocol.Success {
 		t.fail(c.Code, batch, shorten(c.Remark))
 		return

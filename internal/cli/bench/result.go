@@ -10,7 +10,8 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"time"
+
+	"github.com/HdrHistogram/hdrhistogram-go"
 
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -63,14 +64,15 @@ type Latency struct {
 	Max   float64 `json:"max"`
 }
 
-func latencyOf(h *Histogram) *Latency {
-	if h.Count() == 0 {
+func latencyOf(h *hdrhistogram.Histogram) *Latency {
+	if h == nil {
 		return nil
 	}
-	ms := func(d time.Duration) float64 { return round(float64(d)/1e6, 1000) }
+	ms := func(ns int64) float64 { return round(float64(ns)/1e6, 1000) }
+	at := func(percent float64) float64 { return ms(h.ValueAtPercentile(percent)) }
 	return &Latency{
-		Count: int64(h.Count()), Mean: ms(h.Mean()), Min: ms(h.Min()), P50: ms(h.Percentile(50)), P90: ms(h.Percentile(90)),
-		P99: ms(h.Percentile(99)), P999: ms(h.Percentile(99.9)), P9999: ms(h.Percentile(99.99)), Max: ms(h.Max()),
+		Count: h.TotalCount(), Mean: ms(int64(h.Mean())), Min: ms(h.Min()), Max: ms(h.Max()),
+		P50: at(50), P90: at(90), P99: at(99), P999: at(99.9), P9999: at(99.99),
 	}
 }
 
@@ -82,7 +84,7 @@ func newResult(kind string, t *Target, brokers []brokerQueues, m *meter) Result 
 	r := Result{
 		Kind: kind, Topic: t.Topic, Connections: t.Connections, Seconds: round(m.seconds, 1000),
 		Messages: m.total.messages, Bytes: m.total.bytes, FirstFailure: m.total.refusal,
-		Lost: m.total.lost, Reconnects: m.total.breaks, EmptyPulls: m.total.empty, Latency: latencyOf(&m.total.latency),
+		Lost: m.total.lost, Reconnects: m.total.breaks, EmptyPulls: m.total.empty, Latency: latencyOf(m.total.latency),
 	}
 	for _, b := range brokers {
 		r.Brokers = append(r.Brokers, b.addr)

@@ -4,13 +4,14 @@
 package admission
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"net/netip"
-	"strconv"
-	"strings"
+
+	"github.com/pires/go-proxyproto"
 )
 
 // header is what a load balancer sends before the bytes of its client (PROXY protocol, versions 1 and 2).
@@ -42,79 +43,34 @@ func mayStartWith(b []byte, start string) bool {
 
 // parseHeader parses bytes for which mayBeHeader is true.
 func parseHeader(b []byte) (header, error) {
-	if mayStartWith(b, v1Start) {
-		return parseV1(b)
-	}
-	return parseV2(b)
-}
-
-// parseV1 parses a line such as "PROXY TCP4 192.0.2.1 192.0.2.2 4711 10911".
-func parseV1(b []byte) (header, error) {
-	end := bytes.Index(b[:min(len(b), v1MaxBytes)], []byte("\r\n"))
-	if end < 0 {
-		if len(b) >= v1MaxBytes {
-			return header{}, ErrMalformed
-		}
+	size := headerSize(b)
+	if size == 0 || size > len(b) {
 		return header{}, nil
 	}
-	h := header{size: end + 2}
-	words := strings.Split(string(b[:end]), " ")
-	if words[1] == "UNKNOWN" {
-		return h, nil
+	parsed, err := proxyproto.Read(bufio.NewReader(bytes.NewReader(b[:size])))
+	if err != nil {
+		return header{}, fmt.Errorf("%w: %w", ErrMalformed, err)
 	}
-	if len(words) != 6 || (words[1] != "TCP4" && words[1] != "TCP6") {
-		return header{}, ErrMalformed
+	h := header{size: size}
+	if source, ok := parsed.SourceAddr.(interface{ AddrPort() netip.AddrPort }); ok && parsed.Command.IsProxy() {
+		addr := source.AddrPort()
+		h.source = netip.AddrPortFrom(addr.Addr().Unmap(), addr.Port())
 	}
-	ip, ipErr := netip.ParseAddr(words[2])
-	port, portErr := strconv.ParseUint(words[4], 10, 16)
-	if ipErr != nil || portErr != nil {
-		return header{}, ErrMalformed
-	}
-	h.source = netip.AddrPortFrom(ip.Unmap(), uint16(port))
 	return h, nil
 }
 
-// Values in a header of version 2.
-const (
-	commandLocal = 0 // the load balancer has connected on its own behalf, usually for a health check
-	commandProxy = 1
-
-	familyIPv4 = 1
-	familyIPv6 = 2
-)
-
-// parseV2 parses the binary form. The numbers are sizes in bytes:
-//
-//	signature 12 | version and command 1 | family and transport 1 | length of the rest 2 |
-//	source IP | destination IP | source port 2 | destination port 2 | extensions
-func parseV2(b []byte) (header, error) {
-	if len(b) < v2FixedBytes {
-		return header{}, nil
+// headerSize returns the size of the header that b begins with, or 0 if that is not known yet. The library can only
+// wait for the rest of a header, which an event loop must not do.
+func headerSize(b []byte) int {
+	switch {
+	case !mayStartWith(b, v1Start) && len(b) < v2FixedBytes:
+		return 0
+	case !mayStartWith(b, v1Start):
+		return v2FixedBytes + int(binary.BigEndian.Uint16(b[v2FixedBytes-2:]))
 	}
-	version, command := b[12]>>4, b[12]&15
-	if version != 2 || command > commandProxy {
-		return header{}, ErrMalformed
+	size := bytes.IndexByte(b[:min(len(b), v1MaxBytes)], '\n') + 1
+	if size == 0 && len(b) >= v1MaxBytes {
+		return v1MaxBytes
 	}
-	h := header{size: v2FixedBytes + int(binary.BigEndian.Uint16(b[14:]))}
-	if len(b) < h.size {
-		return header{}, nil
-	}
-	var ipBytes int
-	switch family := b[13] >> 4; {
-	case command == commandLocal:
-		return h, nil
-	case family == familyIPv4:
-		ipBytes = 4
-	case family == familyIPv6:
-		ipBytes = 16
-	default:
-		return h, nil
-	}
-	addresses := b[v2FixedBytes:h.size]
-	if len(addresses) < 2*ipBytes+4 {
-		return header{}, ErrMalformed
-	}
-	ip, _ := netip.AddrFromSlice(addresses[:ipBytes])
-	h.source = netip.AddrPortFrom(ip.Unmap(), binary.BigEndian.Uint16(addresses[2*ipBytes:]))
-	return h, nil
+	return size
 }

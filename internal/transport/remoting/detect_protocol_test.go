@@ -100,7 +100,7 @@ const proxyV2Start = "\r\n\r\n\x00\r\nQUIT\n"
 
 // proxyV2 returns a binary PROXY header.
 func proxyV2(command, family byte, addresses string) string {
-	h := proxyV2Start + string([]byte{0x20 | command, family<<4 | 1})
+	h := proxyV2Start + string([]byte{0x20 | command, family<<4 | min(family, 1)})
 	return h + string(binary.BigEndian.AppendUint16(nil, uint16(len(addresses)))) + addresses
 }
 
