@@ -27,7 +27,7 @@ func TestCredentialFilesOfEditors(t *testing.T) {
 	if err := os.Mkdir(filepath.Dir(file), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	for _, text := range []string{"", "accessKey=a\nsecretKey=s", "accessKey: a"} {
+	for _, text := range []string{"", "accessKey: a"} {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}

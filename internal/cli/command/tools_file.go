@@ -10,8 +10,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
-	"strings"
 
 	"go.yaml.in/yaml/v3"
 
@@ -32,45 +30,37 @@ func CredentialsOfRocketMQ(warnings io.Writer) (signing.Credentials, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return signing.Credentials{}, nil
 	}
-	if yamllimit.CheckText(text, maxToolsElements) != nil || len(text) > maxToolsBytes {
-		return signing.Credentials{}, fmt.Errorf("%s is too large: want the lines 'accessKey: NAME' and 'secretKey: SECRET'", name)
+	if err != nil {
+		return signing.Credentials{}, err
 	}
-	c := parseToolsFile(text)
-	if err == nil && (c.AccessKey == "" || c.SecretKey == "") {
-		_, _ = render.Fprintf(warnings, "goddard: %s lacks a key: want the lines 'accessKey: NAME' and 'secretKey: SECRET'\n", name)
+	c, err := parseToolsFile(text)
+	if err != nil {
+		return c, fmt.Errorf("%s %w: %s", name, err, toolsForm)
 	}
-	return c, err
+	if c.AccessKey == "" || c.SecretKey == "" {
+		_, _ = render.Fprintf(warnings, "goddard: %s lacks a key: %s\n", name, toolsForm)
+	}
+	return c, nil
 }
 
-// Limits of tools.yml.
 const (
-	maxToolsBytes    = 64 << 10
-	maxToolsElements = 1000
+	maxToolsBytes = 64 << 10
+	toolsForm     = "want the lines 'accessKey: NAME' and 'secretKey: SECRET'"
 )
 
-// spaceAfterKey also matches the spaces that YAML takes for text, as they are in lines copied from a web page.
-var spaceAfterKey = regexp.MustCompile(`(?m)^(\s*\w+Key:)\p{Zs}+`)
-
-// parseToolsFile reads YAML. Earlier releases also accepted lines that are not YAML, such as accessKey:admin or a secret that begins
-// with @, so such a file is read line by line.
-func parseToolsFile(text []byte) signing.Credentials {
+// parseToolsFile reads tools.yml. Its errors continue a sentence that begins with the name of the file.
+func parseToolsFile(text []byte) (signing.Credentials, error) {
+	if len(text) > maxToolsBytes {
+		return signing.Credentials{}, errors.New("is too large")
+	}
+	var root yaml.Node
 	var file struct {
 		AccessKey string `yaml:"accessKey"`
 		SecretKey string `yaml:"secretKey"`
 	}
-	text = spaceAfterKey.ReplaceAll(text, []byte("$1 "))
-	if yaml.Unmarshal(text, &file) == nil && file.AccessKey != "" && file.SecretKey != "" {
-		return signing.Credentials{AccessKey: file.AccessKey, SecretKey: file.SecretKey}
+	if yaml.Unmarshal(text, &root) != nil || yamllimit.CheckKeys(&root) != nil || root.Decode(&file) != nil {
+		// The library's errors can quote the secret.
+		return signing.Credentials{}, errors.New("is not valid YAML (put a secret with special characters in quotes)")
 	}
-	values := map[string]string{}
-	for line := range strings.Lines(string(text)) {
-		key, value, _ := strings.Cut(line, ":")
-		var scalar string
-		if yaml.Unmarshal([]byte(value), &scalar) != nil || scalar == "" && !strings.HasPrefix(strings.TrimSpace(value), "# ") {
-			value, _, _ = strings.Cut(strings.TrimSpace(value), " #")
-			scalar = strings.Trim(strings.TrimSpace(value), `"'`)
-		}
-		values[strings.TrimSpace(key)] = scalar
-	}
-	return signing.Credentials{AccessKey: values["accessKey"], SecretKey: values["secretKey"]}
+	return signing.Credentials{AccessKey: file.AccessKey, SecretKey: file.SecretKey}, nil
 }

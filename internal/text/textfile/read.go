@@ -1,25 +1,34 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
+// Package textfile reads the text that editors and shells produce, and returns it without a byte order mark.
+//
+// UTF-16 with a byte order mark becomes UTF-8. All other input stays as it is, even if it is not valid UTF-8: a
+// properties file may have comments in GBK, and a message may have any encoding.
 package textfile
 
 import (
-	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 
-	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 )
 
 // MaxSize is the limit of Read and ReadAll, in bytes. It ends the reading of a device such as /dev/zero.
 const MaxSize = 64 << 20
 
-// ErrDamaged is returned for input that begins as UTF-16 or UTF-32 and does not continue so.
-var ErrDamaged = errors.New("the text begins as UTF-16 or UTF-32, but is cut off or continues in another encoding: save it as UTF-8")
+// Mark is the byte order mark in UTF-8. Files that were joined have one at the start of each part.
+const Mark = "\ufeff"
+
+var (
+	errDamaged = errors.New("the text begins as UTF-16, but is cut off or has invalid characters: save it as UTF-8")
+	errZeros   = errors.New("the text has zero bytes, as UTF-32 or UTF-16 without a byte order mark has: save it as UTF-8")
+	errLineEnd = errors.New("the lines end with CR alone: save the text with LF or CRLF")
+)
 
 // Read returns the text of a file. Errors name the file, and match fs.ErrNotExist like those of os.ReadFile.
 func Read(name string) ([]byte, error) {
@@ -35,7 +44,7 @@ func Read(name string) ([]byte, error) {
 	return text, err
 }
 
-// ReadAll returns the text of r up to its end. If its lines end with CR alone, they end with LF in the result.
+// ReadAll returns the text of r up to its end. It refuses text that a parser would misread.
 func ReadAll(r io.Reader) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(r, MaxSize+1))
 	if err != nil {
@@ -45,71 +54,48 @@ func ReadAll(r io.Reader) ([]byte, error) {
 		return nil, fmt.Errorf("the text has more than %d MiB", MaxSize>>20)
 	}
 	text, err := Decode(data)
-	if !bytes.Contains(text, []byte("\n")) {
-		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
-	}
-	return text, err
-}
-
-// Decode returns the text in data. The result can share memory with data.
-func Decode(data []byte) ([]byte, error) {
-	enc, mark := detect(data)
-	if enc == nil {
-		return data[mark:], nil
-	}
-	text, _, err := transform.Bytes(newDecoder(enc), data[mark:])
-	if err != nil {
+	switch {
+	case err != nil:
 		return nil, err
+	case bytes.IndexByte(text, 0) >= 0:
+		return nil, errZeros
+	case bytes.IndexByte(text, '\n') < 0 && bytes.IndexByte(bytes.TrimSpace(text), '\r') >= 0:
+		return nil, errLineEnd
 	}
 	return text, nil
 }
 
-// NewReader returns a reader of the text in r. It suits pipes and terminals: it returns a short first line without waiting for more.
-func NewReader(r io.Reader) io.Reader { return &reader{raw: bufio.NewReader(r)} }
-
-type reader struct {
-	raw  *bufio.Reader
-	text io.Reader // nil before the first Read
+// Decode returns the text in data.
+func Decode(data []byte) ([]byte, error) {
+	text, _, err := transform.Bytes(new(decoder), data)
+	return text, err
 }
 
-func (r *reader) Read(p []byte) (int, error) {
-	if r.text == nil {
-		start, err := r.raw.Peek(1)
-		for err == nil {
-			start, _ = r.raw.Peek(r.raw.Buffered())
-			if !beginsMark(start) {
-				break
-			}
-			start, err = r.raw.Peek(len(start) + 1)
-		}
-		if err != nil && (len(start) == 0 || !errors.Is(err, io.EOF)) {
-			return 0, err
-		}
-		enc, mark := detect(start)
-		_, _ = r.raw.Discard(mark) // cannot fail: the mark is in the buffer
-		r.text = r.raw
-		if enc != nil {
-			r.text = transform.NewReader(r.raw, newDecoder(enc))
+// NewReader returns a reader of the text in r. It suits pipes and terminals: it returns a short first line without waiting for more.
+func NewReader(r io.Reader) io.Reader { return transform.NewReader(r, new(decoder)) }
+
+// decoder is unicode.BOMOverride without two of its habits. That transformer waits for three bytes even if the first
+// cannot begin a mark, and it silently replaces damaged UTF-16 with U+FFFD.
+type decoder struct {
+	transform.NopResetter
+	next  transform.Transformer // nil before the first byte
+	utf16 bool
+}
+
+func (d *decoder) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err error) {
+	if len(src) == 0 {
+		return 0, 0, nil
+	}
+	if d.next == nil {
+		d.next = transform.Nop
+		d.utf16 = src[0] >= 0xFE
+		if src[0] >= Mark[0] {
+			d.next = unicode.BOMOverride(transform.Nop)
 		}
 	}
-	return r.text.Read(p)
-}
-
-// decoder returns ErrDamaged where the decoders of x/text silently write U+FFFD.
-type decoder struct {
-	transform.Transformer
-	enc encoding.Encoding
-}
-
-func newDecoder(enc encoding.Encoding) decoder { return decoder{enc.NewDecoder(), enc} }
-
-func (d decoder) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err error) {
-	nDst, nSrc, err = d.Transformer.Transform(dst, src, atEOF)
-	if first := bytes.Index(dst[:nDst], []byte("\ufffd")); first >= 0 {
-		// The input itself can contain U+FFFD. Only then does the text encode to the same bytes again.
-		if again, err := d.enc.NewEncoder().Bytes(dst[:nDst]); err != nil || !bytes.Equal(again, src[:nSrc]) {
-			return first, nSrc, ErrDamaged
-		}
+	nDst, nSrc, err = d.next.Transform(dst, src, atEOF)
+	if at := bytes.Index(dst[:nDst], []byte("\ufffd")); d.utf16 && at >= 0 {
+		return at, nSrc, errDamaged
 	}
 	return nDst, nSrc, err
 }

@@ -25,12 +25,8 @@ func TestDecode(t *testing.T) {
 		{"UTF-8 with a mark", "\ufeffk=v", "k=v"},
 		{"UTF-16LE", "\xff\xfek\x00\x88\x6d\x3d\xd8\x00\xde", "k消😀"},
 		{"UTF-16BE", "\xfe\xff\x00k\x6d\x88", "k消"},
-		{"UTF-16 with U+FFFD", "\xff\xfek\x00\xfd\xff", "k\ufffd"},
-		{"UTF-32LE", "\xff\xfe\x00\x00k\x00\x00\x00", "k"},
-		{"UTF-32BE", "\x00\x00\xfe\xff\x00\x00\x00k", "k"},
-		{"UTF-16LE without a mark", "k\x00=\x00v\x00\n\x00", "k=v\n"},
-		{"UTF-16BE without a mark", "\x00k\x00=\x00v\x00\n", "k=v\n"},
-		{"Chinese UTF-16 without a mark", "\x88\x6d\x6f\x60\x88\x6d\n\x00", "消息消\n"},
+		{"UTF-8 with U+FFFD", "\ufeffk\ufffd", "k\ufffd"},
+		{"GBK", "#\xcf\xfb\xcf\xa2\n", "#\xcf\xfb\xcf\xa2\n"},
 		{"Latin-1", "k=\xe4\n", "k=\xe4\n"},
 		{"the beginning of a mark", "\xef\xbb", "\xef\xbb"},
 		{"fields separated by zeros", "abcdef\x00\ng\x00h\n", "abcdef\x00\ng\x00h\n"},
@@ -39,10 +35,7 @@ func TestDecode(t *testing.T) {
 		if got, err := Decode([]byte(c.in)); err != nil || string(got) != c.want {
 			t.Errorf("%s: Decode = %q, %v; want %q", c.name, got, err, c.want)
 		}
-		var in io.Reader = strings.NewReader(c.in)
-		if !strings.Contains(c.name, "without a mark") {
-			in = iotest.OneByteReader(in)
-		}
+		in := iotest.OneByteReader(strings.NewReader(c.in))
 		if got, err := io.ReadAll(NewReader(in)); err != nil || string(got) != c.want {
 			t.Errorf("%s: NewReader returns %q, %v; want %q", c.name, got, err, c.want)
 		}
@@ -55,21 +48,20 @@ func TestReadNamesTheFile(t *testing.T) {
 	if _, err := Read(name); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("missing file: %v", err)
 	}
-	for _, damaged := range []string{"\xff\xfek\x00v", "\xff\xfe\x3d\xd8k\x00"} {
-		if err := os.WriteFile(name, []byte(damaged), 0o600); err != nil {
+	for content, want := range map[string]error{
+		"\xff\xfek\x00v":                errDamaged,
+		"\xff\xfe\x3d\xd8k\x00":         errDamaged,
+		"k\x00=\x00v\x00":               errZeros,
+		"\xff\xfe\x00\x00k\x00\x00\x00": errZeros,
+		"a\rb\r":                        errLineEnd,
+		"a\r":                           nil,
+		"a\rb\r\n":                      nil,
+	} {
+		if err := os.WriteFile(name, []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Read(name); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), name) {
-			t.Errorf("%q: %v", damaged, err)
-		}
-	}
-}
-
-func TestLineEnds(t *testing.T) {
-	t.Parallel()
-	for in, want := range map[string]string{"a\rb\r": "a\nb\n", "a\rb\r\n": "a\rb\r\n"} {
-		if got, err := ReadAll(strings.NewReader(in)); err != nil || string(got) != want {
-			t.Errorf("%q: %q, %v", in, got, err)
+		if _, err := Read(name); !errors.Is(err, want) || err != nil && !strings.Contains(err.Error(), name) {
+			t.Errorf("%q: %v, want %v", content, err, want)
 		}
 	}
 }

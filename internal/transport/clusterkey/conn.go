@@ -26,9 +26,6 @@ const (
 	replication = "goddard-replication"
 )
 
-// decodesKey is offered after the name of the protocol, and never selected. It tells the other server that this one decodes its key file.
-const decodesKey = "goddard-decoded-key"
-
 const (
 	handshakeTimeout = 10 * time.Second
 	// failurePause is the time after which a failed handshake is reported. Callers connect again at once, and each attempt adds lines
@@ -207,9 +204,8 @@ func isRefusal(err error) bool {
 // clientConfig answers the certificate of the other server, which arrives first, with the same one.
 func (k *Key) clientConfig(protocol string) *tls.Config {
 	r := k.ring.Load()
-	own := r.current[0]
+	own := r.current()
 	c := own.config(protocol)
-	c.NextProtos = append(c.NextProtos, decodesKey)
 	for _, p := range r.accepted {
 		c.NextProtos = append(c.NextProtos, hasKey+p.id)
 	}

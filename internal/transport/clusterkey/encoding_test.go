@@ -5,8 +5,6 @@ package clusterkey
 
 import (
 	"context"
-	"crypto/tls"
-	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
@@ -20,7 +18,7 @@ import (
 func TestKeyFilesOfEditors(t *testing.T) {
 	t.Parallel()
 	utf16 := func(text string) string { return "\xff\xfe" + strings.Join(strings.Split(text, ""), "\x00") + "\x00" }
-	marked, wide, short := "\ufeff"+one+"\r\n", utf16(one+"\r\n"), utf16(one[:20])
+	marked, wide := "\ufeff"+one+"\r\n", utf16(one+"\r\n")
 
 	type server struct {
 		key  *Key
@@ -37,27 +35,6 @@ func TestKeyFilesOfEditors(t *testing.T) {
 		}
 		return server{k, k.Dial}
 	}
-	// An earlier release derives its only key pair from the bytes of the file, and offers one protocol.
-	earlier := func(content string) server {
-		pair, err := derive([]byte(content))
-		if err != nil {
-			t.Fatal(err)
-		}
-		k := &Key{log: slog.New(slog.DiscardHandler)}
-		k.ring.Store(&ring{accepted: []*keyPair{pair}, current: []*keyPair{pair}})
-		return server{k, func(ctx context.Context, addr string) (net.Conn, error) {
-			conn, err := (&tls.Dialer{Config: pair.config(requests)}).DialContext(ctx, "tcp", addr)
-			if err == nil && !k.In(conn.(*tls.Conn).ConnectionState().PeerCertificates) {
-				_ = conn.Close()
-				return nil, errOtherKey
-			}
-			return conn, err
-		}}
-	}
-	both := open(t, one, false)
-	if err := setKeys(both, one, other); err != nil {
-		t.Fatal(err)
-	}
 	for _, row := range []struct {
 		name    string
 		a, b    server
@@ -66,11 +43,6 @@ func TestKeyFilesOfEditors(t *testing.T) {
 		{"with and without a mark", current(marked), current(one), false},
 		{"UTF-16 and UTF-8", current(wide), current(one), false},
 		{"UTF-16 and a mark", current(wide), current(marked), false},
-		{"upgrade with a plain file", current(one), earlier(one), false},
-		{"upgrade with a mark", current(marked), earlier(marked), false},
-		{"upgrade with UTF-16", current(wide), earlier(wide), false},
-		{"upgrade with a key that is long enough only in UTF-16", current(short), earlier(short), false},
-		{"upgrade with a next key", server{both, both.Dial}, earlier(one), false},
 		{"other keys with a mark", current(marked), current("\ufeff" + other), true},
 	} {
 		t.Run(row.name, func(t *testing.T) {

@@ -101,23 +101,12 @@ func (k *Key) checkModes() {
 	}
 }
 
-// pairsOf returns the key pairs of a file. One with a byte order mark or in UTF-16 has a second pair, which is derived from its bytes as
-// earlier releases do. Connections with their servers use that pair.
-func pairsOf(file []byte) ([]*keyPair, error) {
-	raw, err := derive(file)
+// derive returns the key pair of a key file. The encoding of the file does not change it.
+func derive(file []byte) (*keyPair, error) {
+	text, err := textfile.Decode(file)
 	if err != nil {
 		return nil, err
 	}
-	// Random bytes can begin like UTF-16, and earlier releases counted bytes for minSize. Such files keep their key.
-	if text, err := textfile.Decode(file); err == nil && !bytes.Equal(text, file) {
-		if decoded, err := derive(text); err == nil {
-			return []*keyPair{decoded, raw}, nil
-		}
-	}
-	return []*keyPair{raw}, nil
-}
-
-func derive(text []byte) (*keyPair, error) {
 	shared := bytes.TrimSpace(text)
 	if len(shared) < minSize {
 		return nil, fmt.Errorf("the key has %d characters, want at least %d; %s", len(shared), minSize, advice)

@@ -36,10 +36,12 @@ const (
 // ring holds the keys of a server. It does not change after it is stored in a Key.
 type ring struct {
 	files    keyFiles
-	accepted []*keyPair // those of the next key first
-	current  []*keyPair // the end of accepted: those of the key file, see pairsOf
+	accepted []*keyPair // the next key, if there is one, and then the current key
 	retired  []*keyPair // were accepted earlier in this process
 }
+
+// current returns the pair of the key file.
+func (r *ring) current() *keyPair { return r.accepted[len(r.accepted)-1] }
 
 // keyFiles holds the contents of both files. next is blank if there is no such file.
 type keyFiles struct{ current, next string }
@@ -62,31 +64,29 @@ func readRing(path string) (*ring, error) {
 	if err != nil {
 		return nil, err
 	}
-	current, err := pairsOf([]byte(files.current))
+	current, err := derive([]byte(files.current))
 	if err != nil {
 		return nil, fmt.Errorf("--cluster-key-file=%s: %w", path, err)
 	}
-	var next []*keyPair
+	r := &ring{files: files, accepted: []*keyPair{current}}
 	if strings.TrimSpace(files.next) != "" {
-		if next, err = pairsOf([]byte(files.next)); err != nil {
+		next, err := derive([]byte(files.next))
+		if err != nil {
 			return nil, fmt.Errorf("the next key of --cluster-key-file, %s: %w", path+nextSuffix, err)
 		}
+		r.accepted = []*keyPair{next, current}
 	}
-	all := slices.Concat(next, current)
-	return &ring{files: files, accepted: all, current: all[len(next):]}, nil
+	return r, nil
 }
 
-// choose returns the pair that a port presents to a client which has offered some protocols. Earlier releases name no keys.
+// choose returns the pair that a port presents to a client which has offered some protocols.
 func (r *ring) choose(offered []string) *keyPair {
 	for _, p := range r.accepted {
 		if slices.Contains(offered, hasKey+p.id) {
 			return p
 		}
 	}
-	if slices.Contains(offered, decodesKey) {
-		return r.current[0]
-	}
-	return r.current[len(r.current)-1]
+	return r.current()
 }
 
 // Follow applies changes of the key files until ctx ends. k may be nil.
@@ -97,7 +97,7 @@ func (k *Key) Follow(ctx context.Context) error {
 	if info, err := os.Stat(k.file); err == nil && !info.Mode().IsRegular() { // a pipe can be read only once
 		return nil
 	}
-	if r := k.ring.Load(); len(r.accepted) > len(r.current) {
+	if r := k.ring.Load(); len(r.accepted) > 1 {
 		k.logKeys(r)
 	}
 	refused := "" // why the present files are not used; each reason is one event
@@ -152,10 +152,10 @@ func (k *Key) reload() error {
 
 func (k *Key) logKeys(r *ring) {
 	next := "none"
-	if len(r.accepted) > len(r.current) {
+	if len(r.accepted) > 1 {
 		next = r.accepted[0].id
 	}
-	k.log.Info("cluster keys loaded", "file", k.file, "current", r.current[0].id, "next", next, events.Key.Attr())
+	k.log.Info("cluster keys loaded", "file", k.file, "current", r.current().id, "next", next, events.Key.Attr())
 }
 
 // Retired reports whether a connection was made with a key that has been removed since. k may be nil.

@@ -29,7 +29,7 @@ func TestProduceReadsTextOfEditors(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	const text = "k1:a\r\nk2:b\r\n"
-	for topic, content := range map[string]string{"mark": "\ufeff" + text, "joined": "\ufeffk1:a\n\ufeffk2:b", "wide": inUTF16(text), "unmarked": inUTF16(text)[2:]} {
+	for topic, content := range map[string]string{"mark": "\ufeff" + text, "joined": "\ufeffk1:a\n\ufeffk2:b", "wide": inUTF16(text)} {
 		file := filepath.Join(t.TempDir(), "messages")
 		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
 			t.Fatal(err)
@@ -58,7 +58,7 @@ func TestProduceReadsTextOfEditors(t *testing.T) {
 	if got := bodies(t, c, "long"); !slices.Equal(got, []string{"a", "b"}) {
 		t.Errorf("around a line that is too long: %q", got)
 	}
-	for input, warning := range map[string]string{"\n": "no message", "the first line is UTF-8\n" + inUTF16("b"): "line 2 has NUL"} {
+	for input, warning := range map[string]string{"\n": "no message", inUTF16("b")[2:]: "line 1 has NUL", "the first line is UTF-8\n" + inUTF16("b"): "line 2 has NUL"} {
 		if got := run(t, c, input, "produce", "long"); got.code != exitOK || !strings.Contains(got.err, warning) {
 			t.Errorf("%q: %+v", input, got)
 		}
