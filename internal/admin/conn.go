@@ -18,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/routing/tunnel"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/response"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -132,8 +133,8 @@ func SuccessOf(resp *remoting.Command, err error) (*remoting.Command, error) {
 	if err != nil {
 		return nil, err
 	}
-	if resp.Code != protocol.Success {
-		return nil, &protocol.Error{Code: resp.Code, Remark: resp.Remark}
+	if err := response.Error(resp); err != nil {
+		return nil, err
 	}
 	return resp, nil
 }

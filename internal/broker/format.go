@@ -25,6 +25,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/response"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -204,8 +205,8 @@ func decodeAnswer(resp *remoting.Command, err error, body any) error {
 	if err != nil {
 		return err
 	}
-	if resp.Code != protocol.Success {
-		return &protocol.Error{Code: resp.Code, Remark: resp.Remark}
+	if err := response.Error(resp); err != nil {
+		return err
 	}
 	return javajson.Unmarshal(resp.Body, body)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/routing/coordinator"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/response"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -36,7 +37,7 @@ func (b *Broker) createCoordinator(_ context.Context, d *Deps) error {
 		return nil
 	}
 	locator := &coordinator.Locator{Cluster: id.Cluster, Fetch: func(ctx context.Context) (*protocol.ClusterInfo, error) {
-		resp, err := successOf(b.nameServers.Call(ctx, &remoting.Command{Code: protocol.GetBrokerClusterInfo}))
+		resp, err := response.Check(b.nameServers.Call(ctx, &remoting.Command{Code: protocol.GetBrokerClusterInfo}))
 		if err != nil {
 			return nil, err
 		}
@@ -57,7 +58,7 @@ func (b *Broker) createCoordinator(_ context.Context, d *Deps) error {
 			case addr == "":
 				return fmt.Errorf("%s has no master", broker)
 			}
-			_, err := successOf(b.client.Call(ctx, addr, &remoting.Command{Code: protocol.PublishRoster, Body: javajson.Marshal(r, javajson.Bare)}))
+			_, err := response.Check(b.client.Call(ctx, addr, &remoting.Command{Code: protocol.PublishRoster, Body: javajson.Marshal(r, javajson.Bare)}))
 			return err
 		},
 	})
@@ -85,14 +86,6 @@ func (b *Broker) createCoordinator(_ context.Context, d *Deps) error {
 	}
 	b.coordinated = h
 	return nil
-}
-
-// successOf turns any response but SUCCESS into a *protocol.Error.
-func successOf(resp *remoting.Command, err error) (*remoting.Command, error) {
-	if err == nil && resp.Code != protocol.Success {
-		return nil, &protocol.Error{Code: resp.Code, Remark: resp.Remark}
-	}
-	return resp, err
 }
 
 // coordinatedRoutes returns the routes of coordinated groups. Only servers send these requests, after they have checked

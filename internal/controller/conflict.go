@@ -16,6 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/response"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -227,12 +228,9 @@ func (cf *conflictFinder) watchConflicts(ctx context.Context, when phase) error 
 func ServersAt(ctx context.Context, client *remoting.Client, addr string) (servers []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
-	resp, err := client.Call(ctx, addr, &remoting.Command{Code: protocol.ControllerGetMetadataInfo})
+	resp, err := response.Check(client.Call(ctx, addr, &remoting.Command{Code: protocol.ControllerGetMetadataInfo}))
 	if err != nil {
 		return nil, err
-	}
-	if resp.Code != protocol.Success {
-		return nil, &protocol.Error{Code: resp.Code, Remark: resp.Remark}
 	}
 	var m protocol.ControllerMetadata
 	if err := header.Decode(resp.Fields, &m); err != nil {

@@ -68,7 +68,7 @@ func (f *forwarder) atLeader(
 		x = x.Clone()
 		reply := x.ReplyTo()
 		accepted := f.consensus.tryCall(func() {
-			handle(x, func(resp *remoting.Command, err error) { reply.Send(response(resp, err)) })
+			handle(x, func(resp *remoting.Command, err error) { reply.Send(respond(resp, err)) })
 		})
 		if !accepted {
 			return nil, errBusy
@@ -114,7 +114,7 @@ func (f *forwarder) forward(x *remoting.Exchange, leader string) (*remoting.Comm
 		defer cancel()
 		resp, err := f.forwards.Call(ctx, leader, request)
 		if err != nil {
-			resp = response(nil, errNotLeader)
+			resp = respond(nil, errNotLeader)
 		}
 		reply.Send(resp)
 	})

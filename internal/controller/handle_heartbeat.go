@@ -95,7 +95,7 @@ func (hb *heartbeats) extendLease(x *remoting.Exchange, group string, id int64) 
 	reply := x.ReplyTo()
 	accepted := hb.consensus.tryCall(func() {
 		hb.consensus.confirm(func(leads bool) {
-			resp := response(nil, errNotLeader)
+			resp := respond(nil, errNotLeader)
 			hb.view.mu.Lock()
 			if g := hb.view.state.Group(group); g != nil {
 				resp = hb.heartbeatResponseLocked(g, id,

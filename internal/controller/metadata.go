@@ -335,7 +335,7 @@ func (md *sharedMetadata) changeMetadataRequest(x *remoting.Exchange) (*remoting
 func (md *sharedMetadata) proposeMetadata(e *ChangeMetadata, done func(*remoting.Command)) bool {
 	return md.consensus.tryCall(func() {
 		if md.view.state.Metadata == nil {
-			done(response(nil, errNotLeader))
+			done(respond(nil, errNotLeader))
 			return
 		}
 		md.changes[e.ID] = append(md.changes[e.ID], done)
@@ -365,7 +365,7 @@ func (md *sharedMetadata) proposeMetadata(e *ChangeMetadata, done func(*remoting
 func (md *sharedMetadata) changeResponse(err error) *remoting.Command {
 	h := &protocol.ChangeMetadataResponse{Conflict: errors.Is(err, metadata.ErrConflict)}
 	if err != nil && !h.Conflict && !errors.Is(err, metadata.ErrInvalid) {
-		return response(nil, err)
+		return respond(nil, err)
 	}
 	h.Revision = md.view.state.Metadata.Table.Revision()
 	if err != nil {

@@ -49,7 +49,7 @@ func (md *sharedMetadata) protectSecretKeys(x *remoting.Exchange, e *ChangeMetad
 	switch {
 	case err == nil:
 	case inOps:
-		resp := response(nil, err)
+		resp := respond(nil, err)
 		resp.Fields = header.Collect(header.Of(&protocol.ChangeMetadataResponse{Refusal: resp.Remark}))
 		return resp
 	default:

@@ -9,6 +9,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
 	"github.com/goddard-mq/goddard/internal/transport/identity"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/response"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -48,10 +49,7 @@ func check(
 	q.Check = true
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
-	resp, err := client.Call(ctx, addr, &remoting.Command{Code: protocol.ControllerJoin, Header: header.Of(q)})
-	if err == nil && resp.Code != protocol.Success {
-		err = &protocol.Error{Code: resp.Code, Remark: resp.Remark}
-	}
+	resp, err := response.Check(client.Call(ctx, addr, &remoting.Command{Code: protocol.ControllerJoin, Header: header.Of(q)}))
 	if err != nil {
 		return h, err
 	}

@@ -31,8 +31,8 @@ func value[T any](p *T) (v T) {
 	return v
 }
 
-// response adds the code and the remark of an error to a response.
-func response(resp *remoting.Command, err error) *remoting.Command {
+// respond adds the code and the remark of an error to a response.
+func respond(resp *remoting.Command, err error) *remoting.Command {
 	if resp == nil {
 		resp = &remoting.Command{}
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/response"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -150,8 +151,8 @@ func (s *snapshot) hasServer(addr string) bool {
 
 // FetchView returns the View of a process without a name server.
 func FetchView(ctx context.Context, servers *route.NameServers) (View, error) {
-	resp, err := servers.Call(ctx, &remoting.Command{Code: protocol.GetBrokerClusterInfo, Flag: protocol.FlagInnerAddresses})
-	if err = errorOf(resp, err); err != nil {
+	resp, err := response.Check(servers.Call(ctx, &remoting.Command{Code: protocol.GetBrokerClusterInfo, Flag: protocol.FlagInnerAddresses}))
+	if err != nil {
 		return View{}, err
 	}
 	var info protocol.ClusterInfo
@@ -172,12 +173,4 @@ func FetchView(ctx context.Context, servers *route.NameServers) (View, error) {
 		v.NameServer = v.Members[0] // the one that has answered
 	}
 	return v, err
-}
-
-// errorOf returns the error of a call, or its response as an error unless that is SUCCESS.
-func errorOf(resp *remoting.Command, err error) error {
-	if err == nil && resp.Code != protocol.Success {
-		return &protocol.Error{Code: resp.Code, Remark: resp.Remark}
-	}
-	return err
 }

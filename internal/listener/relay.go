@@ -11,6 +11,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/response"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -60,8 +61,8 @@ func (p *peer) dial() error {
 	declare := &remoting.Command{Code: protocol.DeclareOrigin, Header: header.Of(&protocol.OriginHeader{
 		Addr: o.Addr.String(), Local: o.Local, HasKey: o.HasKey, CertUser: o.CertUser, Relay: s.id,
 	})}
-	resp, err := p.relay.Call(ctx, s.d.Sign(declare))
-	if err = errorOf(resp, err); err == nil {
+	resp, err := response.Check(p.relay.Call(ctx, s.d.Sign(declare)))
+	if err == nil {
 		p.unguarded = s.nameServer == nil && s.d.Gate.Enforces() && resp.Fields.Text(protocol.EnforcesField) == ""
 		return nil
 	}
@@ -154,7 +155,7 @@ func (p *peer) closeRelay() {
 	} else if !p.relay.Closed() {
 		closing := time.AfterFunc(closeGrace, func() { _ = p.relay.Close() })
 		p.relay.Go(endLongPolls, closeGrace, func(resp *remoting.Command, err error) {
-			if errorOf(resp, err) == nil {
+			if err == nil && resp.Code == protocol.Success {
 				closing.Reset(forwardGrace)
 			}
 		})

@@ -22,6 +22,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/response"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -222,7 +223,7 @@ func (c *cluster) namespacesAtNameServer(ctx context.Context, clusterName string
 		return false, err
 	}
 	if resp.Code != protocol.Success && resp.Code != protocol.TopicNotExist {
-		return false, &protocol.Error{Code: resp.Code, Remark: resp.Remark}
+		return false, response.Error(resp)
 	}
 	// A name server that does not support namespaces omits namespace.QueryField, so the result is false.
 	return resp.Fields.Text(namespace.QueryField) == "true", nil

@@ -13,6 +13,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/response"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -61,7 +62,7 @@ func (r *remote) callWithin(
 	case resp.Code == protocol.GoAway:
 		r.client.Retire(r.addr, conn)
 	}
-	return resp, &protocol.Error{Code: resp.Code, Remark: resp.Remark}
+	return resp, response.Error(resp)
 }
 
 // connectTimeout limits the wait for a new connection. It is short, so that a call still has time to try another broker

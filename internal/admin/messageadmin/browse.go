@@ -13,6 +13,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/response"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -85,7 +86,7 @@ func pull(ctx context.Context, a *admin.Conn, s *topicadmin.QueueSpan, at int64)
 			return nil, 0, err
 		}
 	default:
-		return nil, 0, &protocol.Error{Code: resp.Code, Remark: resp.Remark}
+		return nil, 0, response.Error(resp)
 	}
 	if resp.Code == protocol.Success {
 		msgs, err = readStored(resp.Body, s.Broker.Name)

@@ -17,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/response"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -61,7 +62,7 @@ func store(ctx context.Context, a *admin.Conn, b admin.Broker, q protocol.Messag
 	switch resp.Code {
 	case protocol.Success, protocol.FlushDiskTimeout, protocol.FlushSlaveTimeout, protocol.SlaveNotAvailable:
 	default:
-		refusal := &protocol.Error{Code: resp.Code, Remark: resp.Remark}
+		refusal := response.Error(resp)
 		if h.MaybeStored {
 			return p, 0, 0, unanswered{refusal}
 		}

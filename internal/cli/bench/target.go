@@ -14,6 +14,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/routing/tunnel"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/response"
 	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -225,7 +226,7 @@ func refusal(addr string, resp *remoting.Command) error {
 	case protocol.RequestCodeNotSupported:
 		return fmt.Errorf("%s is a name server, not a broker", addr)
 	}
-	return &protocol.Error{Code: resp.Code, Remark: resp.Remark}
+	return response.Error(resp)
 }
 
 func (f *finder) call(ctx context.Context, addr string, req *remoting.Command) (*remoting.Command, error) {

@@ -19,6 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/observe/events"
 	"github.com/goddard-mq/goddard/internal/text/redact"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/response"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -208,12 +209,9 @@ func (s *Site) leadMirror(ctx context.Context, c *controller.Controller, h proto
 
 // askMirror sends a request to a server of the mirror, and decodes the body of the response.
 func askMirror[T any](ctx context.Context, client *remoting.Client, addr string, code int32, h protocol.LeadMirrorHeader) (body T, err error) {
-	resp, err := client.Call(ctx, addr, &remoting.Command{Code: code, Header: header.Of(&h)})
+	resp, err := response.Check(client.Call(ctx, addr, &remoting.Command{Code: code, Header: header.Of(&h)}))
 	if err != nil {
 		return body, err
-	}
-	if resp.Code != protocol.Success {
-		return body, &protocol.Error{Code: resp.Code, Remark: resp.Remark}
 	}
 	err = json.Unmarshal(resp.Body, &body)
 	return body, err

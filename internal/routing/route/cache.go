@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/response"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -336,8 +337,8 @@ func Fetch(ctx context.Context, servers *NameServers, topic string) (*protocol.T
 	if err != nil {
 		return nil, fmt.Errorf("request route of topic %s: %w", topic, err)
 	}
-	if resp.Code != protocol.Success {
-		return nil, &protocol.Error{Code: resp.Code, Remark: resp.Remark}
+	if err := response.Error(resp); err != nil {
+		return nil, err
 	}
 	data := new(protocol.TopicRouteData)
 	if err := javajson.Unmarshal(resp.Body, data); err != nil {

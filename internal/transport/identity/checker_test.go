@@ -41,7 +41,7 @@ func connect(t *testing.T, frame []byte) *pipe {
 	return &pipe{Conn: near}
 }
 
-func response(t testing.TB, code int32, id protocol.ServerIdentity) []byte {
+func encodedResponse(t testing.TB, code int32, id protocol.ServerIdentity) []byte {
 	frame, err := remoting.AppendFrame(nil, &remoting.Command{Code: code, Flag: remoting.FlagResponse, Header: header.Of(&id)})
 	if err != nil {
 		t.Fatal(err)
@@ -53,7 +53,7 @@ func TestChecker(t *testing.T) {
 	t.Parallel()
 	const main, replication = "mq-a:9876", "mq-a:10912"
 	server := func(id, hosts string, joining bool) []byte {
-		return response(t, protocol.Success, protocol.ServerIdentity{ID: id, Hosts: hosts, Joining: joining})
+		return encodedResponse(t, protocol.Success, protocol.ServerIdentity{ID: id, Hosts: hosts, Joining: joining})
 	}
 	for _, tt := range []struct {
 		name, addr string
@@ -67,7 +67,7 @@ func TestChecker(t *testing.T) {
 		{"a new server with another name", main, server("x", "mq-x", true), ErrWrongServer, false},
 		{"a new server without a name", main, server("x", "", true), nil, true},
 		{"a replacement with the same name", main, server("x", "other;mq-a", false), nil, true},
-		{"an older release", main, response(t, protocol.RequestCodeNotSupported, protocol.ServerIdentity{}), nil, true},
+		{"an older release", main, encodedResponse(t, protocol.RequestCodeNotSupported, protocol.ServerIdentity{}), nil, true},
 		{"a silent server", main, nil, context.DeadlineExceeded, false},
 		{"no member is not asked", "other:9876", nil, nil, true},
 		{"an IP address is not asked", "127.0.0.2:9876", nil, nil, false},
@@ -118,7 +118,7 @@ func TestChecker(t *testing.T) {
 }
 
 func FuzzResponse(f *testing.F) {
-	f.Add(response(f, protocol.Success, protocol.ServerIdentity{ID: "a"}))
+	f.Add(encodedResponse(f, protocol.Success, protocol.ServerIdentity{ID: "a"}))
 	f.Add([]byte("HTTP/1.1 400 Bad Request"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if resp, err := readResponse(bytes.NewReader(b)); err == nil {

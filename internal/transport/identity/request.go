@@ -12,6 +12,7 @@ import (
 	"net"
 
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/response"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -29,7 +30,7 @@ func Decode(resp *remoting.Command) (id protocol.ServerIdentity, err error) {
 	case protocol.RequestCodeNotSupported:
 		err = ErrUnknownRequest
 	default:
-		err = &protocol.Error{Code: resp.Code, Remark: resp.Remark}
+		err = response.Error(resp)
 	}
 	return id, err
 }

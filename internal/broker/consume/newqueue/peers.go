@@ -17,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/response"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -199,8 +200,8 @@ func (p *peer) ask(ctx context.Context, req *remoting.Command, body any) error {
 }
 
 func decode(resp *remoting.Command, body any) error {
-	if resp.Code != protocol.Success {
-		return &protocol.Error{Code: resp.Code, Remark: resp.Remark}
+	if err := response.Error(resp); err != nil {
+		return err
 	}
 	return javajson.Unmarshal(resp.Body, body)
 }

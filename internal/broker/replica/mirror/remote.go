@@ -15,6 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/response"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -140,7 +141,7 @@ func succeeded(resp *remoting.Command, err error) (*remoting.Command, error) {
 	if err != nil || resp.Code == protocol.Success {
 		return resp, err
 	}
-	if err = (&protocol.Error{Code: resp.Code, Remark: resp.Remark}); resp.Code == protocol.NoPermission {
+	if err = response.Error(resp); resp.Code == protocol.NoPermission {
 		err = fmt.Errorf("%w (a mirror shows the source's cluster key with --mirror-key-file, and its administrator with --mirror-access-key)", err)
 	}
 	return nil, err

@@ -13,6 +13,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/response"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -51,7 +52,7 @@ func (r *Registrar) register(ctx context.Context, n *nameServer, conn *remoting.
 	case protocol.RequestCodeNotSupported:
 		return fmt.Errorf("%s is a broker, not a name server: correct namesrvAddr", addr)
 	default:
-		return &protocol.Error{Code: resp.Code, Remark: resp.Remark}
+		return response.Error(resp)
 	}
 	var answer protocol.RegisterBrokerResponse
 	if err := header.Decode(resp.Fields, &answer); err != nil {

@@ -23,6 +23,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/response"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -177,14 +178,12 @@ func (f *failover) copyRecords(ctx context.Context, offset int64) error {
 // others returns the other brokers of the group, first those in the in-sync set.
 func (f *failover) others(ctx context.Context) ([]protocol.ReplicaState, error) {
 	name := f.d.Broker().Name
-	resp, err := f.callControllers(ctx, &remoting.Command{Code: protocol.ControllerGetSyncStateData, Body: javajson.Marshal([]string{name}, javajson.Bare)})
+	req := &remoting.Command{Code: protocol.ControllerGetSyncStateData, Body: javajson.Marshal([]string{name}, javajson.Bare)}
+	resp, err := response.Check(f.callControllers(ctx, req))
 	if err != nil {
 		return nil, err
 	}
 	var data protocol.SyncStateData
-	if resp.Code != protocol.Success {
-		return nil, &protocol.Error{Code: resp.Code, Remark: resp.Remark}
-	}
 	if err := javajson.Unmarshal(resp.Body, &data); err != nil {
 		return nil, fmt.Errorf("decode the response to CONTROLLER_GET_SYNC_STATE_DATA: %w", err)
 	}
@@ -264,12 +263,9 @@ func (f *failover) logBetween(ctx context.Context, addr string, offset, end int6
 
 // logOf sends GET_LOG.
 func (f *failover) logOf(ctx context.Context, addr string, h *protocol.GetLogHeader) ([]byte, error) {
-	resp, err := f.d.Client.Download(ctx, addr, &remoting.Command{Code: protocol.GetLog, Header: header.Of(h)}, repairTimeout)
+	resp, err := response.Check(f.d.Client.Download(ctx, addr, &remoting.Command{Code: protocol.GetLog, Header: header.Of(h)}, repairTimeout))
 	if err != nil {
 		return nil, err
-	}
-	if resp.Code != protocol.Success {
-		return nil, &protocol.Error{Code: resp.Code, Remark: resp.Remark}
 	}
 	return resp.Body, nil
 }

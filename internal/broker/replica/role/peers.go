@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
-	"github.com/goddard-mq/goddard/internal/wire/protocol"
+	"github.com/goddard-mq/goddard/internal/transport/response"
 )
 
 // Peer is another broker of the group.
@@ -36,12 +36,5 @@ func (r *Role) PeerAt(addr string) Peer { return Peer{r.d.Client, addr} }
 
 // Call sends a request whose response may be large. A response with another code than SUCCESS is a *protocol.Error.
 func (p Peer) Call(ctx context.Context, timeout time.Duration, req *remoting.Command) (*remoting.Command, error) {
-	resp, err := p.client.Download(ctx, p.addr, req, timeout)
-	if err != nil {
-		return nil, err
-	}
-	if resp.Code != protocol.Success {
-		return nil, &protocol.Error{Code: resp.Code, Remark: resp.Remark}
-	}
-	return resp, nil
+	return response.Check(p.client.Download(ctx, p.addr, req, timeout))
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/response"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -169,13 +170,10 @@ func (f *failover) resign(wait time.Duration, planned bool) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), resignTimeout)
 	defer cancel()
 	self := f.d.Broker()
-	resp, err := f.callControllers(ctx, &remoting.Command{Code: protocol.ControllerElectMaster, Header: header.Of(&protocol.ElectMasterRequest{
+	_, err := response.Check(f.callControllers(ctx, &remoting.Command{Code: protocol.ControllerElectMaster, Header: header.Of(&protocol.ElectMasterRequest{
 		ClusterName: self.Cluster, BrokerName: self.Name, BrokerID: f.identity.ID, InvokeTime: time.Now().UnixMilli(), ResignedEpoch: f.epoch(), Stops: stops,
 		Copied: copied, Planned: planned,
-	})})
-	if err == nil && resp.Code != protocol.Success {
-		err = &protocol.Error{Code: resp.Code, Remark: resp.Remark}
-	}
+	})}))
 	if err != nil && stops { // if others were to become the master, the controllers log an error
 		f.log.Info("no other broker becomes the master", "err", err)
 		return false

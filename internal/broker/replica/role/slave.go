@@ -13,6 +13,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/replica/replication"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/response"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -189,10 +190,7 @@ func (s *slave) Call(ctx context.Context, timeout time.Duration, req *remoting.C
 
 func (s *slave) callAt(ctx context.Context, addr string, timeout time.Duration, req *remoting.Command) (*remoting.Command, error) {
 	addr = s.reach(addr)
-	resp, err := s.d.Client.Download(ctx, addr, req, timeout)
-	if err == nil && resp.Code != protocol.Success {
-		err = &protocol.Error{Code: resp.Code, Remark: resp.Remark}
-	}
+	resp, err := response.Check(s.d.Client.Download(ctx, addr, req, timeout))
 	if err != nil {
 		return nil, fmt.Errorf("send %s to the master %s: %w", protocol.CodeName(req.Code), addr, err)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/response"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -82,12 +83,9 @@ func (c *Controllers) askOne(ctx context.Context, addr string, code int32) (s pr
 	if c.Cluster != "" {
 		req.Fields.Add(protocol.ControllerClusterField, c.Cluster)
 	}
-	resp, err := c.Client.Call(ctx, addr, req)
+	resp, err := response.Check(c.Client.Call(ctx, addr, req))
 	if err != nil {
 		return s, err
-	}
-	if resp.Code != protocol.Success {
-		return s, &protocol.Error{Code: resp.Code, Remark: resp.Remark}
 	}
 	err = javajson.Unmarshal(resp.Body, &s)
 	return s, err

@@ -15,6 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/response"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -141,12 +142,9 @@ func (p Peers) ask(ctx context.Context, addr string, body []byte) (*protocol.Ass
 	if addr == "" {
 		return nil, errors.New("the broker group has no master")
 	}
-	resp, err := p.Client.Call(ctx, addr, &remoting.Command{Code: protocol.PreviewChange, Body: body})
+	resp, err := response.Check(p.Client.Call(ctx, addr, &remoting.Command{Code: protocol.PreviewChange, Body: body}))
 	if err != nil {
 		return nil, err
-	}
-	if resp.Code != protocol.Success {
-		return nil, &protocol.Error{Code: resp.Code, Remark: resp.Remark}
 	}
 	a := new(protocol.Assessment)
 	return a, javajson.Unmarshal(resp.Body, a)
