@@ -48,7 +48,7 @@ func (b *Broker) openFormat(_ context.Context, d *Deps) (err error) {
 	_, noTopics := d.FS.Stat(filepath.Join(cfg.Store.Root, "config", "topics.json"))
 	d.noTopicsFile = noTopics != nil
 	if cfg.Store.QueueIndex == store.QueuePacked { // an older release would find no queues
-		return b.format.MarkLocal(dataformat.V4)
+		return b.format.MarkLocal(dataformat.Reversible)
 	}
 	return nil
 }

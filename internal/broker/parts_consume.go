@@ -81,7 +81,6 @@ func (b *Broker) openCanary(context.Context, *Deps) error {
 		Logger:        b.log,
 		State:         b.state,
 		Store:         b.store,
-		Format:        b.format,
 		Subgroups:     b.subgroups,
 		Topics:        b.topics,
 		Groups:        b.groups,
@@ -114,10 +113,10 @@ func (b *Broker) createPermits(_ context.Context, d *Deps) error {
 	})
 	// Until the upgrade is finished, a slave relies on the members that it inherits.
 	record := func(change []byte) (done bool) {
-		if !b.state.Recording() || b.format.Finished() < dataformat.V9 {
+		if !b.state.Recording() || b.format.Finished() < dataformat.Full {
 			return true
 		}
-		if b.refusal() != nil || b.format.Require(dataformat.V9) != nil {
+		if b.refusal() != nil || b.format.Require(dataformat.Full) != nil {
 			return false
 		}
 		b.state.Record(rollout.Kind, change)
@@ -312,7 +311,7 @@ func (b *Broker) checkGroups(list ...*group.Config) error {
 }
 
 // checkAttributeFormats returns an error if the settings of a group set an attribute that needs a higher data format
-// than the broker may use. An older release would ignore the attribute, and deliver messages to the wrong consumers.
+// than the broker may use. A Java broker would ignore the attribute, and deliver messages to the wrong consumers.
 func checkAttributeFormats(format *dataformat.Gate, c *group.Config) error {
 	if c == nil {
 		return nil

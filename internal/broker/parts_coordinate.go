@@ -31,7 +31,7 @@ func (b *Broker) createCoordinator(_ context.Context, d *Deps) error {
 		if !b.role.Leads() {
 			return role.ErrFollower
 		}
-		if b.format.Finished() < dataformat.V9 {
+		if b.format.Finished() < dataformat.Full {
 			return protocol.Errorf(protocol.ServiceNotAvailable, "%v", dataformat.ErrNotFinished)
 		}
 		return nil

@@ -43,7 +43,7 @@ func (b *Broker) openPop(_ context.Context, d *Deps) error {
 		Traces:        b.newPopTraces(),
 		Log:           popLog{b.state, b.format},
 		Refusal:       b.refusal,
-		StoresHolders: func() bool { return b.format.Require(dataformat.V5) == nil },
+		StoresHolders: func() bool { return b.format.Require(dataformat.Full) == nil },
 
 		Now:    func() int64 { return now().UnixMilli() },
 		Config: func() *pop.Config { return &b.shares.Load().Pop },
@@ -119,7 +119,7 @@ type popLog struct {
 }
 
 func (l popLog) Start() error {
-	if err := l.format.Require(dataformat.Pop); err != nil {
+	if err := l.format.Require(dataformat.Reversible); err != nil {
 		return err
 	}
 	return l.StartRecording()

@@ -124,7 +124,7 @@ func (b *Broker) openTopics(d *Deps, dir string) (err error) {
 			return err
 		},
 		AllowNumbers: func() error {
-			if err := b.requireFinished(dataformat.V9); err != nil {
+			if err := b.requireFinished(dataformat.Full); err != nil {
 				return protocol.Errorf(protocol.IllegalOperation, "%v: %v", protocol.ErrNumbersUpgrade, err)
 			}
 			return nil

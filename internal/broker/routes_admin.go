@@ -17,10 +17,7 @@ import (
 
 // adminRoutes returns the routes for the requests of administration tools and of slaves.
 func (b *Broker) adminRoutes(h *handlers) []router.Route {
-	namespaces := admin.NamespaceHandler{
-		Limits:       b.limits,
-		CheckUpgrade: b.checkUpgradeForLimits,
-	}
+	namespaces := admin.NamespaceHandler{Limits: b.limits}
 	sizes := &admin.SizeHandler{Stats: h.stats, Tiers: b.tier, Timed: timedsize.New(b.store)}
 	routes := []router.Route{
 		{

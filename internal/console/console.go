@@ -121,7 +121,7 @@ func New(cfg Config) (_ *Console, err error) {
 		Searches:    make(chan struct{}, messageops.MaxSearches),
 		Exports:     make(chan struct{}, messageops.MaxExports),
 	}}
-	c.Shared = shared.NewStore(cfg.Metadata, func() bool { return c.Watcher.HasFinished(watch.SharingFormat) })
+	c.Shared = shared.NewStore(cfg.Metadata)
 	c.Sessions = shared.NewSessions(c.Shared)
 	c.Jobs = resend.NewJobs(c.Shared, min(resend.OutcomeTime, cfg.Interval))
 	defer func() {
@@ -174,12 +174,8 @@ func (c *Console) newSSO(cfg *Config) (*sso.Service, error) {
 	}
 	return sso.New(*cfg.SSO, sso.Deps{
 		Metadata: cfg.Metadata,
-		MayStore: func(ctx context.Context) error {
-			snaps, _ := c.Watcher.Snapshots(ctx)
-			return watch.CheckLogoutFormat(snaps)
-		},
-		Now:    cfg.Now,
-		Logger: cfg.Logger,
+		Now:      cfg.Now,
+		Logger:   cfg.Logger,
 	})
 }
 

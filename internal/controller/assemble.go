@@ -84,7 +84,6 @@ func assemble(cfg Config, s *storage) *Controller {
 		consensus: c.consensus,
 		proposer:  c.proposer,
 		holders:   holders,
-		upgrades:  c.upgrades,
 		reports:   map[uint64]serverReport{},
 	}
 	c.metadata = &sharedMetadata{

@@ -138,27 +138,17 @@ func (l *Liveness) compareHoldings(now time.Time, g *Group, a, b *Replica) (orde
 // count. The result is false if no such replica exists: State.remove refuses that case.
 func (l *Liveness) hasLastCopy(now time.Time, g *Group, r *Replica, leaving ...int64) (last bool) {
 	held := l.heldBy(now, g, r)
-	forgotten := l.isForgotten(now, g, r)
-	if forgotten {
-		held = held.assumeFrom(0)
-	}
 	for _, other := range g.Replicas {
 		if other == r || !g.IsInSync(other.ID) || other.Suspect != "" || slices.Contains(leaving, other.ID) {
 			continue
 		}
 		s := l.missingOf(now, g, other, held)
-		if s == lacksNothing || !(forgotten || l.stillHolds(now, g, r, s)) {
+		if s == lacksNothing || !l.stillHolds(now, g, r, s) {
 			return false
 		}
 		last = true
 	}
 	return last
-}
-
-// isForgotten reports whether this controller cannot know what r has. That happens before an upgrade is finished, when
-// the controller has restarted since r last ran. Any old message may then be at r.
-func (l *Liveness) isForgotten(now time.Time, g *Group, r *Replica) bool {
-	return !l.storesKeeps && l.contactOf(now, g, r).assumed && r.Registration > 0 && g.successorOf(r) == nil
 }
 
 // keptFrom returns the value that Replica.Keeps should have. keeps is false if the field should be nil.
@@ -211,13 +201,9 @@ func (v *view) checkRemoval(now time.Time, e *Remove) error {
 	}
 	for _, id := range e.IDs {
 		if r := g.Replica(id); r != nil && id != g.Master && v.live.hasLastCopy(now, g, r, e.IDs...) {
-			verb := "has"
-			if v.live.isForgotten(now, g, r) {
-				verb = "may have"
-			}
 			return protocol.Errorf(protocol.ControllerInvalidCleanBrokerMetadata,
-				"broker %d (%s) %s the last copy of some messages of group %s. Let it run, or give them up with "+
-					"'goddard cluster elect %[4]s --id %d --accept-loss queues'", id, r.Addr, verb, g.Name, g.Master)
+				"broker %d (%s) has the last copy of some messages of group %s. Let it run, or give them up with "+
+					"'goddard cluster elect %[3]s --id %d --accept-loss queues'", id, r.Addr, g.Name, g.Master)
 		}
 	}
 	return nil

@@ -11,12 +11,8 @@ import (
 	"maps"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
-
-// copiesFormat is the data format that the event NoteCopies needs.
-const copiesFormat = dataformat.V8
 
 // NoteCopies is the event that stores what the leader has concluded about the copies of a group.
 type NoteCopies struct {
@@ -51,11 +47,8 @@ func (s *State) noteCopies(e *NoteCopies) (*Group, error) {
 }
 
 // NextNote returns the event that brings the stored conclusions about a group up to date. It returns nil if they are up
-// to date, or if the data format does not allow the event yet.
+// to date.
 func (l *Liveness) NextNote(now time.Time, s *State, g *Group) *NoteCopies {
-	if !s.Allows(copiesFormat) {
-		return nil
-	}
 	twoCopies := l.affordsTwoCopies(now, g, s.Placement.Group(g.Name))
 	stored, wanted := map[int64]int64{}, map[int64]int64{}
 	for _, r := range g.Replicas {

@@ -68,7 +68,6 @@ func TestWhichGroupsNeedTwoCopies(t *testing.T) {
 		"the third still copies": {func(j *judging) { place(j, 3, 3) }, false},
 	} {
 		j := newJudging(t, 1)
-		j.state.finishUpgrade(copiesFormat)
 		j.note(time.Second)
 		c.change(j)
 		before, version := j.g.TwoCopies, j.g.SetEpoch
@@ -89,10 +88,9 @@ func TestTwoCopiesBeginWithTheSecondReplica(t *testing.T) {
 			t.Fatalf("%s: TwoCopies is %t", when, j.g.TwoCopies)
 		}
 	}
-	want("before the upgrade is finished", false)
-	j.state.finishUpgrade(copiesFormat)
+	j.pass(time.Second, nil)
 	late := j.live.NextNote(j.now, &j.state, j.g)
-	want("after the upgrade", true)
+	want("with three replicas in sync", true)
 
 	j.apply(&Elect{Group: j.g.Name, Epoch: j.g.Epoch, Master: 2, Lossy: true})
 	if r := j.state.Apply(Event{Copies: late}); r.Err == nil {
@@ -114,22 +112,15 @@ func TestTwoCopiesBeginWithTheSecondReplica(t *testing.T) {
 func TestLastCopyOutlastsARestartOfTheControllers(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		name     string
-		format   int
-		short    []int64
-		intended bool
-		refusal  string
+		name    string
+		short   []int64
+		refusal string
 	}{
-		{name: "last copy", format: copiesFormat, short: []int64{1, 2}, refusal: "has the last copy"},
-		{name: "another copy", format: copiesFormat, short: []int64{1}},
-		{name: "all are equally short", format: copiesFormat, short: []int64{1, 2, 3}},
-		{name: "during an upgrade", format: copiesFormat - 1, short: []int64{1, 2}, refusal: "may have the last copy"},
-		{name: "during an upgrade, another copy", format: copiesFormat - 1, short: []int64{1}},
-		{name: "during an upgrade, expired", format: copiesFormat - 1, short: []int64{1, 2}, intended: true},
+		{name: "last copy", short: []int64{1, 2}, refusal: "has the last copy"},
+		{name: "another copy", short: []int64{1}},
+		{name: "all are equally short", short: []int64{1, 2, 3}},
 	} {
 		j := newComparing(t, 1, c.short...)
-		j.state.finishUpgrade(c.format)
-		j.beats[1].Holdings.BeginIntended = c.intended
 		servers := []string{j.g.Replica(1).Server, j.g.Replica(2).Server, j.g.Replica(3).Server}
 		j.state.Placement = &Placement{Groups: []PlacedGroup{{Name: j.g.Name, Hosts: servers, Target: servers[:2]}}}
 		j.note(time.Second)
@@ -161,7 +152,6 @@ func TestLastCopyOutlastsARestartOfTheControllers(t *testing.T) {
 func TestLastCopyEndsWhenTheMessagesExpire(t *testing.T) {
 	t.Parallel()
 	j := newComparing(t, 1, 1, 2)
-	j.state.finishUpgrade(copiesFormat)
 	j.note(time.Second)
 	holdings := &j.beats[3].Holdings
 	holdings.Surveyed = false

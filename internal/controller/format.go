@@ -8,8 +8,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Formats of brokers are not part of the State, because older controllers would refuse such events. Each controller
-// learns them from heartbeats.
+// Formats of brokers are not part of the State. Each controller learns them from heartbeats.
 
 // formatsOf returns the formats that the present process of a broker has reported. Both are 0 if this controller has
 // not heard of it.

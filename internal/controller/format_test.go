@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -26,17 +27,20 @@ func TestFormatsOfBrokers(t *testing.T) {
 		if err := v.checkFormat("a", 0); (err == nil) != olderJoins {
 			t.Errorf("%s: an older broker joins: %v", situation, err)
 		}
-		if err := v.checkFormat("a", 3); err != nil {
+		if err := v.checkFormat("a", dataformat.Current); err != nil {
 			t.Errorf("%s: a current broker joins: %v", situation, err)
 		}
+	}
+	if err := v.checkFormat("a", dataformat.Full-1); err == nil {
+		t.Error("a broker from before the previous release joins")
 	}
 	check("never heard of", 0, true)
 	v.live.Heard(now, "a", r.ID, Heartbeat{Registration: 1})
 	check("reports nothing", 2, true)
-	v.live.Heard(now, "a", r.ID, Heartbeat{Registration: 1, Formats: protocol.Formats{Format: 3, StoredFormat: 2}})
-	check("upgraded", 3, true)
-	v.live.Heard(now, "a", r.ID, Heartbeat{Registration: 1, Formats: protocol.Formats{Format: 3, StoredFormat: 3}})
-	check("has newer records", 3, false)
+	v.live.Heard(now, "a", r.ID, Heartbeat{Registration: 1, Formats: protocol.Formats{Format: 9, StoredFormat: 2}})
+	check("upgraded", 9, true)
+	v.live.Heard(now, "a", r.ID, Heartbeat{Registration: 1, Formats: protocol.Formats{Format: 9, StoredFormat: 4}})
+	check("has newer records", 9, false)
 	r.Registration++
 	check("restarted, and not heard of since", 0, true)
 }

@@ -85,9 +85,6 @@ type Liveness struct {
 	// lone holds the requests of masters to continue without followers, see Keep. The key is the name of the group.
 	lone map[string]*loneMaster
 
-	// storesKeeps is true if the data format allowed Replica.Keeps at the last call of Judge.
-	storesKeeps bool
-
 	// placement is the last argument of Place. It may be nil.
 	placement *Placement
 	// placed holds the groups of placement. The key is the name of the group.

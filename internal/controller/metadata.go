@@ -16,12 +16,10 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strconv"
 	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
-	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -59,7 +57,7 @@ func (m *Metadata) applied(id uint64) (revision int64, ok bool) {
 func (s *State) changeMetadata(e *ChangeMetadata) error {
 	if s.Metadata == nil {
 		s.Metadata = new(Metadata)
-		s.RefuseOlder = strconv.Itoa(dataformat.Metadata)
+		s.RefuseOlder = "3" // the data format that has added the field
 	}
 	m := s.Metadata
 	if _, ok := m.applied(e.ID); ok {

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/observe/events"
-	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -35,16 +34,14 @@ type placer struct {
 	consensus *consensus
 	proposer  *proposer
 	holders   *holders
-	upgrades  *upgrades
 
 	// view.mu guards the next two fields, because queries read them together with the view.
 	reports     map[uint64]serverReport // What each server last said about itself, by id.
 	leaderSince time.Time               // When the leader last changed.
 
 	// The remaining fields belong to the goroutine of consensus.
-	looked   time.Time      // When checkPlacement last looked for work.
-	proposed bool           // A change of the placement is proposed, but not applied yet.
-	outdated faultlog.Fault // It limits the log lines about a server of a new cluster that has an older version.
+	looked   time.Time // When checkPlacement last looked for work.
+	proposed bool      // A change of the placement is proposed, but not applied yet.
 
 	evacuation evacuation
 }
@@ -134,10 +131,6 @@ func (pl *placer) nextPlacementLocked(now time.Time) (e Event, ok bool) {
 		if len(p.staying()) == 0 || missing && now.Sub(pl.leaderSince) < foundingWait {
 			return e, false
 		}
-		if err := pl.upgrades.allUnderstand(); err != nil {
-			pl.outdated.Failed(pl.log, slog.LevelWarn, "the groups of the new cluster cannot be placed yet", "err", err)
-			return e, false
-		}
 		p.found()
 	}
 	for id, h := range pl.holders.byID {
@@ -225,9 +218,6 @@ func (pl *placer) changePlacement(x *remoting.Exchange, done func(*remoting.Comm
 	}
 	p := newPlanning(pl.view.state, reports)
 	err := p.change(&q)
-	if err == nil && pl.view.state.Placement == nil {
-		err = pl.upgrades.allUnderstand()
-	}
 	switch {
 	case err != nil:
 		done(nil, err)

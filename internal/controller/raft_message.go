@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -46,6 +47,8 @@ type inbox struct {
 	received *atomic.Int64
 	// refused limits the log lines about invalid messages. It belongs to the goroutine of consensus.
 	refused faultlog.Fault
+	// outdated limits the log lines about controllers whose release is too old.
+	outdated faultlog.Fault
 }
 
 // raftMessage serves 900101.
@@ -53,6 +56,10 @@ func (in *inbox) raftMessage(x *remoting.Exchange) (*remoting.Command, error) {
 	var q protocol.ControllerRaftHeader
 	if err := header.Decode(x.Request.Fields, &q); err != nil {
 		return nil, err
+	}
+	if err := dataformat.CheckRelease(q.Format); err != nil {
+		in.outdated.Failed(in.log, slog.LevelError, "the messages of another controller are refused", "addr", q.FromAddr, "err", err)
+		return nil, protocol.Errorf(protocol.ControllerInvalidRequest, "%v", err)
 	}
 	if in.joiner.noteCaller(q.FromAddr) {
 		return &remoting.Command{}, nil

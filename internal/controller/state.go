@@ -69,7 +69,7 @@ type State struct {
 	// does not raise it at once, so the operator can still return to the previous version. Format rises to the newest
 	// format when the operator declares the upgrade finished, or automatically after a delay.
 	//
-	// The value 0 allows the formats up to dataformat.LastAutomatic, which is 4. Up to that limit, a server moves to a
+	// The value 0 allows the formats up to dataformat.Reversible, which is 4. Up to that limit, a server moves to a
 	// newer format as soon as a feature needs it.
 	Format int `json:"dataFormat,omitempty"`
 	// RefuseFormat4 keeps old releases of Goddard, which know only the data formats up to 4, from loading this state.

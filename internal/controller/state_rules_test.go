@@ -265,17 +265,15 @@ func TestFinishedUpgradeShutsOutOlderVersions(t *testing.T) {
 	up := &upgrades{view: newView(&Config{}, 1)}
 	s := up.view.state
 	required := []int{up.requiredFormat()}
-	up.beginning = true
-	required = append(required, up.requiredFormat())
 	up.finishing = 1
 	required = append(required, up.requiredFormat())
-	if want := []int{0, dataformat.Metadata, dataformat.Current}; !slices.Equal(required, want) {
+	if want := []int{dataformat.Full, dataformat.Current}; !slices.Equal(required, want) {
 		t.Errorf("while events are proposed, servers need the formats %v, want %v", required, want)
 	}
 
 	allowedBefore := s.Allows(dataformat.Current)
 	s.finishUpgrade(dataformat.Current)
-	s.finishUpgrade(dataformat.V4)
+	s.finishUpgrade(dataformat.Reversible)
 	if allowedBefore || !s.Allows(dataformat.Current) || s.RefuseFormat4 == 0 {
 		t.Errorf("allowed before the upgrade: %t; the state afterwards: %+v", allowedBefore, s)
 	}

@@ -24,7 +24,7 @@ type FinishUpgrade struct {
 	Format int `json:"format"`
 }
 
-// Allows reports whether events of a data format above dataformat.LastAutomatic may be proposed.
+// Allows reports whether events of a data format above dataformat.Reversible may be proposed.
 func (s *State) Allows(format int) bool { return s.Format >= format }
 
 func (s *State) finishUpgrade(format int) {
@@ -94,7 +94,7 @@ func (up *upgrades) getUpgrade(x *remoting.Exchange, done func(*remoting.Command
 	}
 	s := protocol.UpgradeStatus{
 		Newest:   dataformat.Current,
-		Finished: max(up.view.state.Format, dataformat.LastAutomatic),
+		Finished: max(up.view.state.Format, dataformat.Reversible),
 	}
 	if s.Finished < s.Newest {
 		s.Blockers = up.upgradeBlockers(time.Now())
@@ -134,11 +134,8 @@ func (up *upgrades) finishUpgrade(x *remoting.Exchange, done func(*remoting.Comm
 // requiredFormat returns the data format that a server must understand to read the raft log, including the proposed
 // entries.
 func (up *upgrades) requiredFormat() int {
-	switch {
-	case up.finishing > 0:
+	if up.finishing > 0 {
 		return dataformat.Current
-	case up.view.state.Metadata != nil || up.beginning:
-		return max(up.view.state.Format, dataformat.Metadata)
 	}
-	return up.view.state.Format
+	return max(up.view.state.Format, dataformat.Full)
 }

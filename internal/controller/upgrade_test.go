@@ -54,7 +54,7 @@ func (u *upgrading) brokerReports(id int64, format int, ago time.Duration) {
 
 func TestWhatKeepsAnUpgradeFromFinishing(t *testing.T) {
 	t.Parallel()
-	const current, older = dataformat.Current, dataformat.V4
+	const current, older = dataformat.Current, dataformat.Full
 	startServer := protocol.UpgradeBlocker{Step: "start three:1 or remove it with 'goddard cluster remove'"}
 	startBroker := protocol.UpgradeBlocker{Step: "start three:2 or remove it from the group (its format is unknown)"}
 	for situation, row := range map[string]struct {
@@ -99,7 +99,7 @@ func TestWhatKeepsAnUpgradeFromFinishing(t *testing.T) {
 		},
 		"a broker runs an older version": {
 			func(u *upgrading) { u.brokerReports(2, older, 0) },
-			dataformat.Blockers{{Step: "upgrade three:2 (format 4)", Older: true}},
+			dataformat.Blockers{{Step: "upgrade three:2 (format 9)", Older: true}},
 		},
 		"a broker with a new disk has replaced a stopped one": {
 			func(u *upgrading) {

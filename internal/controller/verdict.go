@@ -39,7 +39,6 @@ func (l *Liveness) Judge(now time.Time, s *State) bool {
 	if now.Sub(l.judged) < HeartbeatInterval {
 		return false
 	}
-	l.storesKeeps = s.Allows(copiesFormat)
 	var cluster health.Cluster
 	for _, n := range s.Nodes {
 		cluster.Servers = append(cluster.Servers, nodeName(n.ID))

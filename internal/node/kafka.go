@@ -98,7 +98,7 @@ func (l *localBrokers) kafkaSettings() kafka.BrokerSettings {
 	c := servers[0].Config()
 	return kafka.BrokerSettings{
 		Cluster:       c.Identity.Cluster,
-		Upgraded:      servers[0].Broker().FinishedFormat() >= dataformat.V9,
+		Upgraded:      servers[0].Broker().FinishedFormat() >= dataformat.Full,
 		AutoCreate:    c.Topics.AutoCreate,
 		BodyBytes:     c.Store.BodyLimit(),
 		PropertyBytes: c.Store.PropertyLimit(),

@@ -21,7 +21,7 @@ func UpgradeOf(ctx context.Context, a *admin.Conn, brokers []admin.Broker) (all 
 	each, err := admin.Each("ask for the state of the upgrade", brokers, func(b admin.Broker) (*protocol.UpgradeStatus, error) {
 		resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.GetUpgrade})
 		if protocol.HasCode(err, protocol.RequestCodeNotSupported) {
-			return &protocol.UpgradeStatus{Finished: dataformat.LastAutomatic, Blockers: []protocol.UpgradeBlocker{{Step: "upgrade " + b.Addr, Older: true}}}, nil
+			return &protocol.UpgradeStatus{Finished: dataformat.Reversible, Blockers: []protocol.UpgradeBlocker{{Step: "upgrade " + b.Addr, Older: true}}}, nil
 		}
 		if err != nil {
 			return nil, err

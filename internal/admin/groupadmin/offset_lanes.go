@@ -17,9 +17,8 @@ import (
 
 // family is a base group with its lanes. It is empty for a group without lanes.
 type family struct {
-	base   string
-	lanes  []string
-	former []string // see protocol.GroupCheck.FormerLanes
+	base  string
+	lanes []string
 }
 
 // familyAt returns the family of a group at the brokers of some queues.
@@ -32,15 +31,10 @@ func familyAt(ctx context.Context, a *admin.Conn, queues []queueState, group str
 	if errors.Is(err, ErrNoCheck) || admin.IsCode(err, protocol.NoPermission) {
 		err = nil
 	}
-	for _, check := range checks {
-		f.former = append(f.former, check.FormerLanes...)
-	}
 	for _, l := range LanesIn(checks) {
 		f.base = l.Base
 		f.lanes = append(f.lanes, l.Lane)
 	}
-	slices.Sort(f.former)
-	f.former = slices.Compact(f.former)
 	f.lanes = slices.Compact(f.lanes)
 	return f, err
 }
@@ -60,11 +54,7 @@ func noteFamily(ctx context.Context, a *admin.Conn, queues []queueState, group s
 		a.Notice("%s is a lane of group %s, so only its own messages since its start or its last fallback are "+
 			"repeated or skipped, although the numbers include all messages", group, f.base)
 	}
-	if len(f.former) > 0 {
-		a.Notice("group %s does not get the messages of its deleted lanes (%s) again, although the numbers include "+
-			"them: run 'goddard cluster upgrade finish' first", group, strings.Join(f.former, ", "))
-	}
-	return append(others, f.former...)
+	return others
 }
 
 // lowerToFamily lowers the offsets in the queues of a clone's source to those of the slowest group of its family. A

@@ -17,7 +17,7 @@ var errJournalFormat = errors.New("the data directory does not have the format f
 // AllowJournal implements statefile.TableOptions.AllowJournal. After a crash, an older release would take the snapshot for the whole table, so
 // the format of the directory rises first. That happens in the background at the master: AllowJournal does not block.
 func (s *State) AllowJournal() error {
-	if s.d.Format.Allows(dataformat.V4) {
+	if s.d.Format.Allows(dataformat.Reversible) {
 		return nil
 	}
 	background.Notify(s.journalWanted)
@@ -39,7 +39,7 @@ func (s *State) journalFormatComponent() Component {
 				return nil
 			case <-s.journalWanted:
 			}
-			if err := s.d.Format.Require(dataformat.V4); err != nil {
+			if err := s.d.Format.Require(dataformat.Reversible); err != nil {
 				s.log.Debug("large state files are still written whole", "reason", err)
 				background.Wait(ctx, journalFormatPause, nil)
 				continue

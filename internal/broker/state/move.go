@@ -57,7 +57,7 @@ func (s *State) waitingBytes(end int64) (total int64, err error) {
 
 // prepareMove writes down the progress of delayed messages, so that the next start or master searches the log from here on for their copies.
 func (s *State) prepareMove() error {
-	if err := s.d.Format.Require(dataformat.V4); err != nil {
+	if err := s.d.Format.Require(dataformat.Reversible); err != nil {
 		return err
 	}
 	if err := s.StartRecording(); err != nil {

@@ -6,39 +6,14 @@ package state
 // How the record of skips begins. It is saved and copied as a part of the consumer offsets: see package skips.
 
 import (
-	"context"
-	"time"
-
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
-	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
-	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store"
 )
-
-// upgradePause is the time between two checks whether the upgrade is finished.
-const upgradePause = time.Second
 
 // leadSkips starts the recording of skipped messages on a new master.
 func (s *State) leadSkips() {
 	lacksChanges := s.applier.Failure() != nil || s.lostFile(s.component(statelog.Offsets)) != nil
 	s.d.Offsets.LeadSkips(s.store.LogEnd, lacksChanges)
-	s.storeSkips()
-}
-
-// storeSkips has the skips stored if the upgrade is finished, and reports whether it is. It does not raise the format
-// of the directory, which would keep Java slaves from a new cluster. A broker that drops the record only ends it.
-func (s *State) storeSkips() bool {
-	finished := s.d.Format.Finished() >= dataformat.V9
-	if finished {
-		s.d.Offsets.StoreSkips()
-	}
-	return finished
-}
-
-func (s *State) storeSkipsAfterUpgrade(ctx context.Context) error {
-	for !s.storeSkips() && sleep.For(ctx, upgradePause) {
-	}
-	return nil
 }
 
 // noteRemovals notes the unread messages that retention has removed.

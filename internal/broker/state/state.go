@@ -216,7 +216,7 @@ func (s *State) saveMode() error {
 // before. Until then, the queues of delayed and timed messages may end before the progress of the last master, and lack messages that cancel
 // others. The ends of transactions must not be saved yet, because the next master may not have them.
 func (s *State) Tasks(settled func(ctx context.Context) bool) []func(context.Context) error {
-	tasks := []func(context.Context) error{s.recordOffsets, s.recordProgress, s.saveAfterGaps, s.storeSkipsAfterUpgrade}
+	tasks := []func(context.Context) error{s.recordOffsets, s.recordProgress, s.saveAfterGaps}
 	for _, c := range s.components() {
 		if c.Run == nil {
 			continue

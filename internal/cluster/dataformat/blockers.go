@@ -85,8 +85,7 @@ type olderMirror struct {
 	seen   time.Time
 }
 
-// Mirrored is called by a master whenever the mirror at addr asks for its log. reported is the highest format that the mirror understands; the
-// first release with mirrors reports none.
+// Mirrored is called by a master whenever the mirror at addr asks for its log. reported is the highest format that the mirror understands.
 func (g *Gate) Mirrored(addr string, reported int) {
 	if g.Allows(Current) {
 		return
@@ -96,6 +95,6 @@ func (g *Gate) Mirrored(addr string, reported int) {
 	defer g.mu.Unlock()
 	maps.DeleteFunc(g.mirrors, func(other string, m olderMirror) bool { return other == host || now.Sub(m.seen) >= forgetAfter })
 	if reported < Current && len(g.mirrors) < maxHosts {
-		g.mirrors[host] = olderMirror{max(reported, V4), now}
+		g.mirrors[host] = olderMirror{Reported(reported), now}
 	}
 }

@@ -16,12 +16,12 @@
 //     assumed to understand only Base.
 //   - A peer is a member that has a replication connection to this broker.
 //
-// For example, an upgrade from format 5 to format 6 raises the three numbers one after the other:
+// For example, an upgrade from format 9 to format 10 raises the three numbers one after the other:
 //
 //	event                                    constant Current   finished format   stored format
-//	the new binary starts                    6                  5                 5
-//	the upgrade finishes                     6                  6                 5
-//	before the first record of the new kind  6                  6                 6
+//	the new binary starts                    10                 9                 9
+//	the upgrade finishes                     10                 10                9
+//	before the first record of the new kind  10                 10                10
 //
 // RocketMQ has nothing like this package, and a Java broker ignores the files that this package writes. The page
 // docs/internals/formats/version.md describes them.

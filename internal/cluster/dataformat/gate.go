@@ -82,8 +82,10 @@ func Open(o Options) (*Gate, error) {
 	g := &Gate{o: o, peers: map[int]*peers{}, mirrors: map[string]olderMirror{}}
 	g.directory.Store(int64(directory))
 	g.stored.Store(int64(version))
-	for higher := version + 1; higher <= Current; higher++ {
-		g.peers[higher] = openPeers(&g.o, higher)
+	for _, higher := range []int{Reversible, Full, V10} {
+		if higher > version {
+			g.peers[higher] = openPeers(&g.o, higher)
+		}
 	}
 	return g, nil
 }
@@ -118,7 +120,13 @@ func (g *Gate) writeLocked(directory, records int) error {
 }
 
 // Finished returns the highest format to which Require may raise the directory.
-func (g *Gate) Finished() int { return max(int(g.finished.Load()), g.Directory(), LastAutomatic) }
+func (g *Gate) Finished() int {
+	finished := max(int(g.finished.Load()), g.Directory())
+	if finished > Reversible {
+		return max(finished, Full)
+	}
+	return Reversible
+}
 
 // Finish lets Require raise the directory to a format, until the process ends.
 func (g *Gate) Finish(version int) {
@@ -168,16 +176,23 @@ func (g *Gate) Possible(version int) bool {
 	if g.checkFinished(version) != nil {
 		return false
 	}
+	if g.allUnderstand(version) {
+		return true
+	}
 	members, err := g.o.Members()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return err == nil && len(g.blockersLocked(members, version)) == 0
 }
 
+// allUnderstand reports whether every broker that can be a member understands a format. Above Base the group has no Java
+// broker, and CheckRelease refuses each release that lacks Full.
+func (g *Gate) allUnderstand(version int) bool { return g.Stored() > Base && version <= Full }
+
 // FinishAndRaise is like Require for a master that finishes the upgrade. After an error, nothing has changed.
 func (g *Gate) FinishAndRaise(version int) error {
-	if g.Allows(version) {
-		return nil
+	if g.Allows(version) || g.allUnderstand(version) {
+		return g.Raise(version)
 	}
 	members, err := g.o.Members()
 	if err != nil {
@@ -280,6 +295,9 @@ func (g *Gate) connectLocked(addr string, version int) (disconnected func()) {
 
 // CheckMember returns an error if a broker that understands a format must not join a group with a stored format.
 func CheckMember(version, stored int) error {
+	if err := CheckRelease(version); err != nil {
+		return err
+	}
 	if version < stored {
 		return fmt.Errorf("the group uses data format %d, and the joining broker understands formats up to %d: upgrade it to the version of Goddard that the master has", stored, version)
 	}

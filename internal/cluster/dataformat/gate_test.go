@@ -46,10 +46,10 @@ func (g *group) open() *Gate {
 func (g *group) refused(gate *Gate, text string) {
 	g.t.Helper()
 	g.now = g.now.Add(askPause)
-	if err := gate.Require(Pop); !errors.Is(err, ErrNotAll) || !strings.Contains(err.Error(), text) {
+	if err := gate.Require(Reversible); !errors.Is(err, ErrNotAll) || !strings.Contains(err.Error(), text) {
 		g.t.Fatalf("Require: %v, want a refusal with %q", err, text)
 	}
-	if _, err := os.Stat(versionPath(g.o.Root)); err == nil || gate.Allows(Pop) {
+	if _, err := os.Stat(versionPath(g.o.Root)); err == nil || gate.Allows(Reversible) {
 		g.t.Fatal("the format has risen")
 	}
 }
@@ -57,10 +57,10 @@ func (g *group) refused(gate *Gate, text string) {
 func (g *group) allowed(gate *Gate) {
 	g.t.Helper()
 	g.now = g.now.Add(askPause)
-	if err := gate.Require(Pop); err != nil {
+	if err := gate.Require(Reversible); err != nil {
 		g.t.Fatal(err)
 	}
-	if v, err := Read(vfs.OS, g.o.Root); v != Pop || err != nil || !gate.Allows(Pop) {
+	if v, err := Read(vfs.OS, g.o.Root); v != Reversible || err != nil || !gate.Allows(Reversible) {
 		g.t.Fatalf("the directory has format %d: %v", v, err)
 	}
 }
@@ -93,14 +93,14 @@ func TestRequireNamesTheBrokersToUpgrade(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t)
 	gate := g.open()
-	g.members = []Member{{"new:1", Pop}, {"old:1", Base}, {"away:1", 0}}
+	g.members = []Member{{"new:1", Full}, {"old:1", Base}, {"away:1", 0}}
 	g.refused(gate, ": start away:1 or remove it from the group (its format is unknown); upgrade old:1 (format 2)")
-	if err := gate.Require(Pop); err == nil || g.asked != 1 {
+	if err := gate.Require(Reversible); err == nil || g.asked != 1 {
 		t.Errorf("at once again: %v, asked %d times", err, g.asked)
 	}
 	g.members, g.err = nil, errors.New("no leader")
 	g.refused(gate, "no leader")
-	g.members, g.err = []Member{{"new:1", Pop}, {"newer:1", Current + 1}}, nil
+	g.members, g.err = []Member{{"new:1", Full}, {"newer:1", Current + 1}}, nil
 	g.allowed(gate)
 }
 
@@ -145,29 +145,58 @@ func TestPeerHoldsBackOnlyFormatsThatItLacks(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t)
 	g.o.HadPeers = true
-	g.admit(g.open(), "10.0.0.2:4000", Pop)()
+	g.admit(g.open(), "10.0.0.2:4000", Full)()
 	g.allowed(g.open())
-	if err := g.open().Require(V4); !errors.Is(err, ErrNotAll) || !strings.Contains(err.Error(), "10.0.0.2") {
-		t.Errorf("with a peer of format 3 that is away: %v", err)
+	if err := g.open().FinishAndRaise(V10); !errors.Is(err, ErrNotAll) || !strings.Contains(err.Error(), "10.0.0.2") {
+		t.Errorf("with a peer of the previous release that is away: %v", err)
 	}
-	if err := os.Remove(peersPath(g.o.Root, V4)); err != nil {
-		t.Fatal(err)
+}
+
+func TestFormatsBetweenTheLevels(t *testing.T) {
+	t.Parallel()
+	for stored, finished := range map[int]int{3: Reversible, 4: Reversible, 5: Full, 8: Full, 9: Full, 10: V10} {
+		g := newGroup(t)
+		g.err = errors.New("nobody answers")
+		if err := Mark(vfs.OS, g.o.Root, stored); err != nil {
+			t.Fatal(err)
+		}
+		gate := g.open()
+		if got, _ := Read(vfs.OS, g.o.Root); got != stored || gate.Finished() != finished {
+			t.Errorf("format %d: opened as %d, and finished at %d, want %d", stored, got, gate.Finished(), finished)
+		}
+		possible, err := gate.Possible(finished), gate.Require(finished)
+		if got, _ := Read(vfs.OS, g.o.Root); !possible || err != nil || got != finished {
+			t.Errorf("format %d: possible %t, raised to %d: %v", stored, possible, got, err)
+		}
+		if err := gate.Require(finished + 1); !errors.Is(err, ErrNotFinished) {
+			t.Errorf("format %d: above the finished format: %v", stored, err)
+		}
 	}
-	if err := g.open().Require(V4); !errors.Is(err, ErrNotAll) {
-		t.Errorf("in a directory that a binary of format 3 has left: %v", err)
+}
+
+func TestOnlyJavaAndThePreviousReleaseAreAdmitted(t *testing.T) {
+	t.Parallel()
+	gate := newGroup(t).open()
+	for format, admitted := range map[int]bool{Base: true, 3: false, 8: false, Full: true, Current: true} {
+		_, err := gate.Admit("10.0.0.2:4000", format)
+		if (err == nil) != admitted || (err != nil && !strings.Contains(err.Error(), "upgrade the cluster to 1.4.0 first")) {
+			t.Errorf("format %d: %v", format, err)
+		}
 	}
 }
 
 func TestFormatsOfStateRecords(t *testing.T) {
 	t.Parallel()
-	for kind, want := range map[string]int{
-		"topic": Base, "offsets": Base, "pop": Pop, "tier": Tier, "move": V4, "journals": V4, "cutover": V4, "compacted": V4,
-		"upgrade": V5, "subgroup": V6, "purge": V6,
-		"agreed": V8, "deletion": V8, "ends": V8, "lite-subscriptions": V8, "members": V8, "provenance": V8, "settings": V8, "tails": V8,
-		"rollouts": V9, "segments": V9, "unknown": V10, "pop-unknown": V10,
+	for want, kinds := range map[int]string{
+		Base:       "topic group mode offsets lock delay timer mark reload",
+		Reversible: "pop tier move journals cutover compacted",
+		Full:       "upgrade subgroup purge agreed deletion ends lite-subscriptions members provenance settings tails rollouts segments",
+		V10:        "unknown pop-unknown",
 	} {
-		if got := OfState([]byte(kind + "\n{}")); got != want {
-			t.Errorf("kind %s needs format %d, want %d", kind, got, want)
+		for kind := range strings.FieldsSeq(kinds) {
+			if got := OfState([]byte(kind + "\n{}")); got != want {
+				t.Errorf("kind %s needs format %d, want %d", kind, got, want)
+			}
 		}
 	}
 }
@@ -217,7 +246,7 @@ func TestFormatStaysIfItCannotBeSaved(t *testing.T) {
 	if err := os.Remove(g.o.Root); err != nil {
 		t.Fatal(err)
 	}
-	if gate.Require(Pop) == nil || gate.Raise(Pop) == nil || gate.Raise(Current+1) == nil || gate.Stored() != Base {
+	if gate.Require(Reversible) == nil || gate.Raise(Reversible) == nil || gate.Raise(Current+1) == nil || gate.Stored() != Base {
 		t.Errorf("the format is %d without a file", gate.Stored())
 	}
 }

@@ -42,16 +42,16 @@ type peers struct {
 // peersPath returns the file with the hosts that do not understand a format. Each format has its own file, because a binary does not
 // record the peers that are as new as itself.
 func peersPath(root string, format int) string {
-	if format == Pop {
+	if format == Base+1 {
 		return filepath.Join(root, "olderPeers")
 	}
 	return filepath.Join(root, fmt.Sprintf("olderPeers.%d", format))
 }
 
-// PeerFiles returns the names of the files in a store that list older peers, one file for each format.
+// PeerFiles returns the names of the files in a store that list older peers. A store can have one for each number.
 func PeerFiles() []string {
 	var names []string
-	for format := Pop; format <= Current; format++ {
+	for format := Base + 1; format <= Current; format++ {
 		names = append(names, peersPath("", format))
 	}
 	return names
@@ -66,8 +66,8 @@ func openPeers(o *Options, format int) *peers {
 	}
 	_, err := statefile.Peek(o.FS, p.path(), func(b []byte) error { p.saved = b; return nil })
 	hosts := strings.Fields(string(p.saved))
-	// Above LastAutomatic, unknown peers have had the time until the upgrade is finished.
-	if err != nil && format <= LastAutomatic && (o.HadPeers || !errors.Is(err, fs.ErrNotExist)) {
+	// Above Reversible, unknown peers have had the time until the upgrade is finished.
+	if err != nil && format <= Reversible && (o.HadPeers || !errors.Is(err, fs.ErrNotExist)) {
 		hosts = []string{anyHost}
 	}
 	p.lastSeen = map[string]time.Time{}

@@ -16,37 +16,34 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
-// Formats.
+// Formats. Directories can also have the numbers in between, which count as the next higher constant once it is needed.
 const (
-	// Base is the format of a directory without a version file, and of a broker that reports none: a RocketMQ broker, or a Goddard that is
-	// older than this package.
+	// Base is the format in which Java brokers can take part. A directory without a version file has it, and so has a
+	// broker that reports none.
 	Base = 2
-	// Pop adds the state records of POP consumers. Their kind is "pop".
-	Pop = 3
-	// Metadata adds the entries of package metadata to the raft log of the controllers.
-	Metadata = 3
-	// Tier adds the catalog of tiered topics, and its state records of the kind "tier".
-	Tier = 3
-	// V4 adds the state records in v4Kinds, journals of state files, and the packed queue index.
-	V4 = 4
-	// V5 adds the state record that finishes an upgrade, its raft entry, and the holders of POP leases.
-	V5 = 5
-	// V6 adds the state records in v6Kinds, and the attributes of consumer groups that need them.
-	V6 = 6
-	// V7 adds fields that version 1.1 would ignore.
-	V7 = 7
-	// V8 adds the state records in v8Kinds, and the safe defaults, which version 1.2 would ignore.
-	V8 = 8
-	// V9 adds segments, which hold wanted messages after their log file is removed, the record of skips in the consumer
-	// offsets, and the state records in v9Kinds.
-	V9 = 9
-	// V10 adds all other kinds of state records.
+	// Reversible is the format that only Goddard can replicate, but whose store a Java broker can take back. It begins as
+	// soon as a feature needs it. Higher formats wait until the upgrade is finished.
+	Reversible = 4
+	// Full is the format of a directory that Java cannot take back. The previous release understands it.
+	Full = 9
+	// V10 adds all kinds of state records that OfState does not name.
 	V10 = 10
-	// LastAutomatic is the highest format that rises as soon as a feature needs it. Higher formats wait until the upgrade is finished.
-	LastAutomatic = V4
 	// Current is the highest format that this binary understands.
 	Current = V10
 )
+
+// previousRelease is the oldest release that can run beside this one. It is the first that understands Full.
+const previousRelease = "1.4.0"
+
+// CheckRelease returns an error if a server that reports a format runs a release of Goddard that is too old to work with
+// this one.
+func CheckRelease(reported int) error {
+	if reported > Base && reported < Full {
+		return fmt.Errorf("a server with a version before %s (data format %d) cannot work with one of this version: "+
+			"upgrade the cluster to %[1]s first, or stop all servers and upgrade them together", previousRelease, reported)
+	}
+	return nil
+}
 
 // Reported returns the format in an optional field of a request or response, which is 0 if the sender did not set it.
 func Reported(field int) int { return max(field, Base) }
@@ -58,31 +55,20 @@ func OfState(content []byte) int {
 	switch {
 	case slices.Contains(baseKinds, string(kind)):
 		return Base
-	case string(kind) == "pop":
-		return Pop
-	case string(kind) == "tier":
-		return Tier
-	case slices.Contains(v4Kinds, string(kind)):
-		return V4
-	case string(kind) == "upgrade":
-		return V5
-	case slices.Contains(v6Kinds, string(kind)):
-		return V6
-	case slices.Contains(v8Kinds, string(kind)):
-		return V8
-	case slices.Contains(v9Kinds, string(kind)):
-		return V9
+	case slices.Contains(reversibleKinds, string(kind)):
+		return Reversible
+	case slices.Contains(fullKinds, string(kind)):
+		return Full
 	}
 	return V10
 }
 
-var v9Kinds = []string{"rollouts", "segments"}
+var reversibleKinds = []string{"compacted", "cutover", "journals", "move", "pop", "tier"}
 
-var v8Kinds = []string{"agreed", "deletion", "ends", "lite-subscriptions", "members", "provenance", "settings", "tails"}
-
-var v6Kinds = []string{"subgroup", "purge"}
-
-var v4Kinds = []string{"move", "journals", "cutover", "compacted"}
+var fullKinds = []string{
+	"agreed", "deletion", "ends", "lite-subscriptions", "members", "provenance", "purge", "rollouts", "segments", "settings",
+	"subgroup", "tails", "upgrade",
+}
 
 // baseKinds are the kinds of state records that every release understands or may skip.
 var baseKinds = []string{"topic", "group", "mode", "offsets", "lock", "delay", "timer", "mark", "reload"}

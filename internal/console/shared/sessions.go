@@ -9,7 +9,6 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
-	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -119,10 +118,7 @@ func (s *Sessions) End(ctx context.Context, cookie string) error {
 		return nil
 	}
 	s.put(cookie, session{Ended: true})
-	if err := s.save(ctx, user); !errors.Is(err, ErrNotYet) {
-		return err
-	}
-	return nil // No other server has known the session.
+	return s.save(ctx, user)
 }
 
 // Run stores extensions, and repeats failed writes, until ctx ends.

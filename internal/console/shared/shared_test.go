@@ -4,7 +4,6 @@
 package shared
 
 import (
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -14,8 +13,6 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 )
-
-func upgradedStore() *Store { return NewStore(metadata.InMemory(), func() bool { return true }) }
 
 func check(t *testing.T, err error) {
 	t.Helper()
@@ -34,7 +31,7 @@ func logIn(t *testing.T, s *Sessions, user string) string {
 func TestSessionAtTwoServers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		store := upgradedStore()
+		store := NewStore(metadata.InMemory())
 		a, b := NewSessions(store), NewSessions(store)
 		used, idle := logIn(t, a, "ann.lee"), logIn(t, a, "ann.lee")
 		secret, _, _ := strings.Cut(used, ".")
@@ -63,29 +60,11 @@ func TestSessionAtTwoServers(t *testing.T) {
 	})
 }
 
-func TestSessionsWaitForTheUpgrade(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		finished := time.Now().Add(time.Minute)
-		store := NewStore(metadata.InMemory(), func() bool { return time.Now().After(finished) })
-		a, b := NewSessions(store), NewSessions(store)
-		go a.Run(t.Context())
-		cookie, err := a.Start(t.Context(), "ann", time.Now())
-		if !errors.Is(err, ErrNotYet) || !a.Valid(cookie) || b.Valid(cookie) {
-			t.Errorf("the session must be valid only at its own server: %v", err)
-		}
-		time.Sleep(2 * time.Minute)
-		if !b.Valid(cookie) {
-			t.Error("the session was not stored after the upgrade")
-		}
-	})
-}
-
 // A user with many logins does not prevent those of others.
 func TestSessionsOfUser(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := NewSessions(upgradedStore())
+		s := NewSessions(NewStore(metadata.InMemory()))
 		admin, first := logIn(t, s, "admin"), logIn(t, s, "eve")
 		last := ""
 		for range maxSessions {
@@ -101,7 +80,7 @@ func TestSessionsOfUser(t *testing.T) {
 func TestNewJobsReplaceEndedJobs(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		store := upgradedStore()
+		store := NewStore(metadata.InMemory())
 		for i := range MaxJobs + 1 {
 			time.Sleep(time.Millisecond)
 			check(t, store.Publish(t.Context(), Report{ID: strconv.Itoa(i), Running: i == 0}, false))

@@ -23,20 +23,16 @@ const (
 	maxSyncs     = 4                // at the same time; anybody can cause one with a cookie
 )
 
-// ErrNotYet is returned for a write before the cluster is known to have finished its upgrade.
-var ErrNotYet = errors.New("consoles share their state only after the upgrade is finished")
-
 // Store is the metadata as consoles use it. It is safe for concurrent use.
 type Store struct {
 	metadata    *metadata.Store
-	upgraded    func() bool
 	syncs       chan struct{}
 	pausedUntil atomic.Pointer[time.Time]
 }
 
-// NewStore returns a Store that creates entries only while upgraded returns true. upgraded must not block.
-func NewStore(m *metadata.Store, upgraded func() bool) *Store {
-	return &Store{metadata: m, upgraded: upgraded, syncs: make(chan struct{}, maxSyncs)}
+// NewStore returns a Store of the entries in m.
+func NewStore(m *metadata.Store) *Store {
+	return &Store{metadata: m, syncs: make(chan struct{}, maxSyncs)}
 }
 
 // Refresh waits briefly for what other servers have stored before the call. It rarely waits while the controllers
@@ -74,9 +70,6 @@ func (s *Store) update(ctx context.Context, plan func() (op metadata.Op, revisio
 		op, revision, err := plan()
 		if err != nil {
 			return err
-		}
-		if revision == 0 && !s.upgraded() {
-			return ErrNotYet
 		}
 		if _, err := s.metadata.Change(ctx, op.If(revision)); !errors.Is(err, metadata.ErrConflict) {
 			return err

@@ -22,8 +22,7 @@ const storeTimeout = 5 * time.Second
 
 // logouts records when each person has last logged out.
 type logouts struct {
-	store    *metadata.Store
-	mayStore func(context.Context) error
+	store *metadata.Store
 
 	mu sync.Mutex
 	// local holds the logouts at this process, by subject. They apply even if they could not be stored.
@@ -31,7 +30,7 @@ type logouts struct {
 }
 
 func newLogouts(d Deps) *logouts {
-	return &logouts{store: d.Metadata, mayStore: d.MayStore, local: map[string]time.Time{}}
+	return &logouts{store: d.Metadata, local: map[string]time.Time{}}
 }
 
 // logoutKey returns the key of a person's entry. The key is a hash, because a subject may be an email address.
@@ -58,9 +57,6 @@ func (l *logouts) add(ctx context.Context, subject string, at time.Time) error {
 	l.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	if err := l.mayStore(ctx); err != nil {
-		return err
-	}
 	_, err := l.store.Change(ctx, metadata.Put(logoutKind, logoutKey(subject), l.last(subject)))
 	return err
 }

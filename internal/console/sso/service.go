@@ -32,8 +32,6 @@ const maxTokenBytes = 32 << 10
 // Deps holds the dependencies of a Service. All fields are required.
 type Deps struct {
 	Metadata *metadata.Store // stores the logouts
-	// MayStore returns an error while logouts must not be stored in Metadata, because an upgrade is not finished.
-	MayStore func(context.Context) error
 	Now      func() time.Time
 	Logger   *slog.Logger
 }

@@ -4,7 +4,6 @@
 package sso_test
 
 import (
-	"context"
 	"encoding/base64"
 	"errors"
 	"log/slog"
@@ -27,7 +26,6 @@ type claims = testoidc.Claims
 func deps(ahead time.Duration) sso.Deps {
 	return sso.Deps{
 		Metadata: metadata.InMemory(),
-		MayStore: func(context.Context) error { return nil },
 		Now:      func() time.Time { return time.Now().Add(ahead) },
 		Logger:   slog.New(slog.DiscardHandler),
 	}

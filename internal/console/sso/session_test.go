@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/console/sso"
 	"github.com/goddard-mq/goddard/internal/testcluster/testoidc"
 )
@@ -58,11 +59,18 @@ func TestLogoutReachesServersWithOtherClocks(t *testing.T) {
 func TestLogoutThatCannotBeStored(t *testing.T) {
 	t.Parallel()
 	d := deps(0)
-	d.MayStore = func(context.Context) error { return errors.New("not finished") }
+	var err error
+	if d.Metadata, err = metadata.Open(metadata.Options{InCluster: true}); err != nil { // It waits for controllers.
+		t.Fatal(err)
+	}
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
 	s := start(t, testoidc.Start(t).Config, d)
 	cookie := s.StartSession(alice)
 	person, _ := s.Session(cookie)
-	wantError(t, "LogOut", s.LogOut(t.Context(), person), "not finished")
+	if err := s.LogOut(ended, person); err == nil {
+		t.Error("LogOut reports no error")
+	}
 	wantSession(t, "at the same server", s, cookie, false)
 	if entries := d.Metadata.Dump(); len(entries) > 0 {
 		t.Errorf("stored %v", entries)

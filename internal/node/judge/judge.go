@@ -8,8 +8,6 @@
 // judges and keeps the changes in memory. It adds what the stored history has missed when the metadata can be changed again.
 //
 // A server without a controller always judges, and its metadata is its own.
-//
-// The history is stored from data format 9 on. Until the upgrade is finished, it is only in the memory of the judge.
 package judge
 
 import (
@@ -22,11 +20,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/goddard-mq/goddard/internal/admin/findings"
-	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/observe/events"
 	"github.com/goddard-mq/goddard/internal/sleep"
-	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 const (
@@ -57,7 +53,6 @@ type state struct {
 	history  findings.History
 	revision int64              // is that of the stored history which history continues
 	unsaved  bool               // history differs from the stored one
-	mayStore bool               // The upgrade was seen to be finished.
 	list     []findings.Finding // is nil unless this server has judged in the round
 }
 
@@ -86,7 +81,7 @@ func (j *Judge) Round(ctx context.Context, gather func(context.Context) *finding
 		}
 		j.judge(&s, facts)
 	}
-	if s.unsaved && s.mayStore {
+	if s.unsaved {
 		ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 		defer cancel()
 		// After a failure, the next round tries again, with the changes of other servers.
@@ -112,7 +107,7 @@ func (j *Judge) current() state {
 		stored = nil // The next change replaces it.
 	}
 	own := s.history
-	s.history, s.revision, s.mayStore = stored, e.Revision, true
+	s.history, s.revision = stored, e.Revision
 	if s.unsaved {
 		s.history = stored.With(own)
 		s.unsaved = len(s.history) != len(stored)
@@ -126,7 +121,6 @@ func (j *Judge) judge(s *state, facts *findings.Facts) {
 	next, changes := s.history.Observe(s.list, facts.Blind(), now)
 	s.unsaved = s.unsaved || !s.history.SameExceptCauses(next) // New causes are stored with the next change.
 	s.history = next
-	s.mayStore = s.mayStore || isUpgraded(facts)
 	for _, c := range changes {
 		if c.Ended {
 			j.d.Logger.Info("finding ended", "finding", c.Kind, "subject", c.Subject, events.Finding.Attr())
@@ -134,20 +128,6 @@ func (j *Judge) judge(s *state, facts *findings.Facts) {
 			j.d.Logger.Warn("finding began", "finding", c.Kind, "subject", c.Subject, "cause", c.Cause, events.Finding.Attr())
 		}
 	}
-}
-
-// isUpgraded reports whether some master has answered, and each one has finished the upgrade to data format 9.
-func isUpgraded(facts *findings.Facts) (upgraded bool) {
-	for _, n := range facts.Nodes {
-		if n.ID != protocol.MasterID {
-			continue
-		}
-		if n.Number(protocol.FinishedFormatKey) < dataformat.V9 {
-			return false
-		}
-		upgraded = true
-	}
-	return upgraded
 }
 
 // Report returns the history for a query, and whether this server keeps it current.

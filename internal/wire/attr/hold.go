@@ -10,12 +10,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-const (
-	// exceptFormat is dataformat.V9. Earlier releases refuse a group with protocol.AttrHoldExcept.
-	exceptFormat = 9
-	// maxExceptedTopics limits the number of topics in protocol.AttrHoldExcept.
-	maxExceptedTopics = 100
-)
+// maxExceptedTopics limits the number of topics in protocol.AttrHoldExcept.
+const maxExceptedTopics = 100
 
 func checkHoldExcept(text string) error {
 	if n := strings.Count(text, protocol.TopicSeparator) + 1; n > maxExceptedTopics {

@@ -11,8 +11,6 @@ import (
 )
 
 const (
-	// laneFormat is the data format that consumer lanes need.
-	laneFormat = 6
 	// maxLaneFilter is the maximum length of the filter of a consumer lane, in bytes.
 	maxLaneFilter = 1024
 )

@@ -9,9 +9,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// membersFormat is dataformat.V6, the data format that pausing members and broadcasting at the server need.
-const membersFormat = 6
-
 func checkDeliverTo(text string) error {
 	if text != protocol.DeliverToOne && text != protocol.DeliverToAll {
 		return fmt.Errorf("%s is %.40q: want one or all", protocol.AttrDeliverTo, text)

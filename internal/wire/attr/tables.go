@@ -37,8 +37,8 @@ var Topic = Table{
 
 const liteParent = "lite.bind.topic"
 
-// holdFormat is dataformat.V8. Earlier releases refuse a group with protocol.AttrHoldLog.
-const holdFormat = 8
+// fullFormat is dataformat.Full. A Java broker would ignore such an attribute, and deliver to the wrong consumers.
+const fullFormat = 9
 
 // Group has the attributes of consumer groups.
 var Group = Table{
@@ -52,18 +52,18 @@ var Group = Table{
 	"lite.sub.reset.offset.unsubscribe": {Check: anyCase(boolean), understood: []string{"true", "false"}, needs: liteParent},
 
 	protocol.AttrOrderBy: {Own: true, Check: checkOrder, named: true},
-	protocol.AttrHoldLog: {Own: true, Format: holdFormat, Check: boolean},
+	protocol.AttrHoldLog: {Own: true, Check: boolean},
 
-	protocol.AttrHoldExcept: {Own: true, Format: exceptFormat, Check: checkHoldExcept, named: true},
+	protocol.AttrHoldExcept: {Own: true, Check: checkHoldExcept, named: true},
 
-	protocol.AttrLaneOf:       {Own: true, Format: laneFormat, Check: protocol.CheckGroup},
-	protocol.AttrLaneFilter:   {Own: true, Format: laneFormat, Check: checkLaneFilter, named: true},
-	protocol.AttrLanePercent:  {Own: true, Format: laneFormat, Check: checkLanePercent, named: true},
-	protocol.AttrLaneFallback: {Own: true, Format: laneFormat, Check: checkLaneFallback, named: true},
+	protocol.AttrLaneOf:       {Own: true, Format: fullFormat, Check: protocol.CheckGroup},
+	protocol.AttrLaneFilter:   {Own: true, Format: fullFormat, Check: checkLaneFilter, named: true},
+	protocol.AttrLanePercent:  {Own: true, Format: fullFormat, Check: checkLanePercent, named: true},
+	protocol.AttrLaneFallback: {Own: true, Format: fullFormat, Check: checkLaneFallback, named: true},
 
-	protocol.AttrPausedMembers: {Own: true, Format: membersFormat, Check: protocol.CheckPausedMembers},
-	protocol.AttrDeliverTo:     {Own: true, Format: membersFormat, Check: checkDeliverTo, named: true},
-	protocol.AttrMemberExpiry:  {Own: true, Format: membersFormat, Check: checkMemberExpiry, named: true, needs: "deliver.to=all"},
+	protocol.AttrPausedMembers: {Own: true, Format: fullFormat, Check: protocol.CheckPausedMembers},
+	protocol.AttrDeliverTo:     {Own: true, Format: fullFormat, Check: checkDeliverTo, named: true},
+	protocol.AttrMemberExpiry:  {Own: true, Format: fullFormat, Check: checkMemberExpiry, named: true, needs: "deliver.to=all"},
 }
 
 func checkOrder(text string) error {

@@ -43,15 +43,15 @@ func Offer(limit int) header.Fields {
 }
 
 // Offered returns how many bytes of messages the fields of a response allow in a merged request. The result is 0 if
-// there is no offer, and otherwise between BaseBytes and MaxBytes.
+// there is no valid offer, and otherwise between BaseBytes and MaxBytes.
 func Offered(f header.Fields) int {
 	value, ok := f.Get(FieldOffer)
 	if !ok {
 		return 0
 	}
 	limit, err := strconv.Atoi(string(value))
-	if err != nil || limit < BaseBytes { // Goddard 1.1 sends the value 1.
-		return BaseBytes
+	if err != nil || limit < BaseBytes {
+		return 0
 	}
 	return min(limit, MaxBytes)
 }

@@ -21,9 +21,6 @@ type GroupCheck struct {
 	Throttled map[string]int64 `json:"throttled,omitempty"`
 	// Lanes has the consumer lanes of the requested group, or the group itself if it is a lane.
 	Lanes []LaneStatus `json:"lanes,omitempty"`
-	// FormerLanes has the deleted lanes of the requested group whose messages no offset reset can give to the group,
-	// because the upgrade is not finished.
-	FormerLanes []string `json:"formerLanes,omitempty"`
 	// Paused has the entries of AttrPausedMembers, by group. A pause is no fault while another member consumes.
 	Paused map[string][]string `json:"paused,omitempty"`
 	// Dropped has the topics with unread messages that groups no longer subscribe to. That is no fault.

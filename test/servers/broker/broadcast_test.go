@@ -390,7 +390,7 @@ func TestBroadcastPopAtTheOldMaster(t *testing.T) {
 		c := protocol.NewSubscriptionGroupConfig(name("G"))
 		deliverToAll(c)
 		for _, r := range g.replicas { // the controller of the test does not report formats
-			r.noError(r.server.Broker().Probe().Format.Raise(dataformat.V6))
+			r.noError(r.server.Broker().Probe().Format.Raise(dataformat.Full))
 		}
 		old.success(protocol.UpdateAndCreateSubscriptionGroup, nil, javajson.Marshal(c, javajson.Bare)...)
 		g.accepts(old, "before")

@@ -378,7 +378,7 @@ func TestLanesBroadcastingAndPausingWaitForTheFinishedUpgrade(t *testing.T) {
 		f.sends("a")
 		f.stop()
 		config := filepath.Join(f.cfg.Store.Root, "config")
-		f.noError(os.WriteFile(filepath.Join(config, "upgrade.json"), []byte(`{"finishedFormat":5}`), 0o600))
+		f.noError(os.WriteFile(filepath.Join(config, "upgrade.json"), []byte(`{"finishedFormat":4}`), 0o600))
 		f.noError(os.Remove(filepath.Join(f.cfg.Store.Root, "inventory")))
 		f = f.at(startWith(t, f.cfg))
 		f.refused(f.tryDefine(nil), "goddard cluster upgrade finish")

@@ -225,12 +225,12 @@ func TestCompactedTopicKeepsOlderReleasesOut(t *testing.T) {
 	master := startMaster(t)
 	slave := startSlave(t, master)
 	slave.until("the slave is complete", slave.Probe().State.Complete)
-	if master.Probe().Format.Allows(dataformat.V4) {
+	if master.Probe().Format.Allows(dataformat.Reversible) {
 		t.Fatal("the format has risen without a compacted topic")
 	}
 	master.setAttributes("T", compaction).is(protocol.Success, "")
 	slave.until("both have the new format", func() bool {
-		return master.Probe().Format.Allows(dataformat.V4) && slave.Probe().Format.Allows(dataformat.V4)
+		return master.Probe().Format.Allows(dataformat.Reversible) && slave.Probe().Format.Allows(dataformat.Reversible)
 	})
 }
 

@@ -61,7 +61,7 @@ func TestResetIsNotRepeatedAfterTheMasterHadAFullDisk(t *testing.T) {
 			return nil
 		})
 		master, follower := g.replicas[0], g.replicas[1]
-		if err := master.server.Broker().Probe().Format.Raise(dataformat.Pop); err != nil {
+		if err := master.server.Broker().Probe().Format.Raise(dataformat.Reversible); err != nil {
 			t.Fatal(err)
 		}
 		p := &popper{running: &master.running, topicName: g.topic, groupName: "G"}

@@ -34,7 +34,7 @@ func (r *running) hasFormat(want int) {
 func (r *running) refusesFormat(gate *dataformat.Gate, text string) {
 	r.Helper()
 	r.until("a refusal with "+text, func() bool {
-		err := gate.Require(dataformat.Pop)
+		err := gate.Require(dataformat.Reversible)
 		if err == nil {
 			r.Fatal("the format has risen")
 		}
@@ -64,7 +64,7 @@ func (r *running) refusesOlder(addr string, first []byte) {
 	if got, err := io.ReadAll(conn); len(got) > 0 || err != nil {
 		r.Errorf("an older slave has received %d bytes: %v", len(got), err)
 	}
-	r.until("the reason is logged", func() bool { return strings.Contains(r.log.String(), "the group uses data format 3") })
+	r.until("the reason is logged", func() bool { return strings.Contains(r.log.String(), "the group uses data format 4") })
 }
 
 func TestFormatOfASingleBroker(t *testing.T) {
@@ -74,10 +74,10 @@ func TestFormatOfASingleBroker(t *testing.T) {
 	r.stop()
 	r = startWith(t, r.cfg)
 	r.hasFormat(dataformat.Base)
-	if err := r.Probe().Format.Require(dataformat.Pop); err != nil {
+	if err := r.Probe().Format.Require(dataformat.Reversible); err != nil {
 		t.Fatal(err)
 	}
-	r.hasFormat(dataformat.Pop)
+	r.hasFormat(dataformat.Reversible)
 }
 
 func TestFormatOfAMasterWithSlaves(t *testing.T) {
@@ -93,7 +93,7 @@ func TestFormatOfAMasterWithSlaves(t *testing.T) {
 
 	slave := startSlave(t, master)
 	slave.copied(master)
-	master.until("the format rises", func() bool { return master.Probe().Format.Require(dataformat.Pop) == nil })
+	master.until("the format rises", func() bool { return master.Probe().Format.Require(dataformat.Reversible) == nil })
 	master.send(topic, "b", nil)
 	slave.copied(master)
 	slave.hasFormat(dataformat.Base) // it has no record of the new kind yet
@@ -101,12 +101,12 @@ func TestFormatOfAMasterWithSlaves(t *testing.T) {
 
 	late := startSlave(t, master, func(c *broker.Config) { c.Identity.ID = 2 })
 	late.copied(master)
-	late.hasFormat(dataformat.Pop) // because of the tables
+	late.hasFormat(dataformat.Reversible) // because of the tables
 
-	master.Probe().State.Record("pop-of-a-test", nil)
+	master.Probe().State.Record("journals", []byte("{}"))
 	master.send(topic, "c", nil)
 	slave.copied(master)
-	slave.hasFormat(dataformat.Pop)
+	slave.hasFormat(dataformat.Reversible)
 }
 
 func TestFormatOfAGroupWithControllers(t *testing.T) {
@@ -120,7 +120,7 @@ func TestFormatOfAGroupWithControllers(t *testing.T) {
 			if got := fields.Text(protocol.FormatKey); got != strconv.Itoa(dataformat.Current) {
 				t.Errorf("%s reports format %q", protocol.CodeName(x.Request.Code), got)
 			}
-			heartbeats.CompareAndSwap(false, fields.Text(protocol.StoredFormatKey) == "3")
+			heartbeats.CompareAndSwap(false, fields.Text(protocol.StoredFormatKey) == "4")
 		case protocol.ControllerGetSyncStateData:
 			x.ReplyTo().Send(&remoting.Command{Body: javajson.Marshal(&protocol.SyncStateData{Groups: map[string]protocol.GroupSyncState{"broker-a": {
 				NotInSync: []protocol.ReplicaState{{BrokerAddr: "third:1", Format: int(other.Load())}},
@@ -138,8 +138,8 @@ func TestFormatOfAGroupWithControllers(t *testing.T) {
 	master.refusesFormat(b.Probe().Format, "start third:1 or remove it")
 	other.Store(dataformat.Base)
 	master.refusesFormat(b.Probe().Format, "upgrade third:1")
-	other.Store(dataformat.Pop)
-	master.until("the format rises", func() bool { return b.Probe().Format.Require(dataformat.Pop) == nil })
+	other.Store(dataformat.Full)
+	master.until("the format rises", func() bool { return b.Probe().Format.Require(dataformat.Reversible) == nil })
 	master.until("the controller learns it", heartbeats.Load)
 	hello := []byte{0, 0, 0, 1, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 9} // of a Java broker that wants only the last file
 	master.refusesOlder(b.Config().Identity.Registered().HAAddr, hello)

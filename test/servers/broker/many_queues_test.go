@@ -124,7 +124,7 @@ func TestSmallChangeOfLiteTopicsWritesLittle(t *testing.T) {
 	for range topics - 1 {
 		c.next()
 	}
-	r.noError(errors.Join(r.Probe().Offsets.Flush(), r.Probe().Format.Raise(dataformat.V4)))
+	r.noError(errors.Join(r.Probe().Offsets.Flush(), r.Probe().Format.Raise(dataformat.Reversible)))
 	var written atomic.Int64
 	disk.Trace(func(op faultfs.Op) {
 		if strings.Contains(op.Path, "ConsumerOffset") || strings.Contains(op.Path, "popState") {

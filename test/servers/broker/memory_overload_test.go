@@ -74,7 +74,7 @@ func TestDeliveriesDuringAShortage(t *testing.T) {
 			g, memory := startReplicas(t, 1), budget.WithCapacity(16<<20)
 			slave := startReplica(t, g.testController, testConfig(t), func(d *broker.Deps) { d.Memory = memory })
 			slave.until("the slave is in the in-sync set", func() bool { return len(g.members()) == 2 })
-			slave.noError(g.replicas[0].server.Broker().Probe().Format.Raise(dataformat.Pop))
+			slave.noError(g.replicas[0].server.Broker().Probe().Format.Raise(dataformat.Reversible))
 			slave.send(g.topic, largeBody, nil)
 			p := &popper{&slave.running, g.topic, "G", nil}
 			return limited{&slave.running, memory}, func() bool {

@@ -135,7 +135,7 @@ func TestMovedMessagesSurviveFailover(t *testing.T) {
 			c, g := newClock(), startReplicas(t, 1, smallLogFiles)
 			master := g.replicas[0]
 			master.Broker = master.server.Broker()
-			if err := master.Probe().Format.Raise(dataformat.V4); err != nil { // the controller of the test does not report formats
+			if err := master.Probe().Format.Raise(dataformat.Reversible); err != nil { // the controller of the test does not report formats
 				t.Fatal(err)
 			}
 			check := sendWaiting(&master.running, c)
@@ -197,7 +197,7 @@ func TestFileFullOfWaitingMessagesIsNotMoved(t *testing.T) {
 	r.send(r.topic(), strings.Repeat("x", smallLogFile/2), props("DELAY=2"))
 	end := r.startLogFile()
 	r.until("the broker has decided", func() bool { return r.free(end) && strings.Contains(r.log.String(), "they fill half of the log") })
-	if r.Probe().State.Needs() >= end || r.Probe().Format.Allows(dataformat.V4) {
+	if r.Probe().State.Needs() >= end || r.Probe().Format.Allows(dataformat.Reversible) {
 		t.Errorf("the log is needed from %d on, and has the format %d", r.Probe().State.Needs(), r.Probe().Format.Stored())
 	}
 }

@@ -325,7 +325,7 @@ func TestSearchByTimeInALogThatBeginsBeforeTheMovedMessages(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		r := startMoving(t)
 		slave := startSlave(t, r, holding)
-		slave.Probe().Format.Finish(dataformat.V9)
+		slave.Probe().Format.Finish(dataformat.Full)
 		slave.copied(r)
 		topic, _ := r.stoppedGroup()
 		r.leaveLog(topic)

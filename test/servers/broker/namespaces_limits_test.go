@@ -12,14 +12,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-func TestNamespaceLimitsWaitForTheFinishedUpgrade(t *testing.T) {
-	t.Parallel()
-	a := startBeforeFormat6(t).call(protocol.LimitNamespace, ext{"namespace": "test", "topics": 1})
-	if a.Code == protocol.Success || !strings.Contains(a.Remark, "version 1.1") {
-		t.Errorf("got %s %q", protocol.ResponseName(a.Code), a.Remark)
-	}
-}
-
 func TestFullNamespaceStillHasRetriesAndDeadLetters(t *testing.T) {
 	t.Parallel()
 	r := start(t, withNamespaces)

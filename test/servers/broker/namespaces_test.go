@@ -173,8 +173,8 @@ func TestForwardedRequestKeepsItsNamespace(t *testing.T) {
 	t.Parallel()
 	g := startReplicas(t, 2, withNamespaces)
 	master, replica := g.replicas[0], g.replicas[1]
-	master.server.Broker().Probe().Format.Finish(dataformat.V6) // the scripted controller finishes no upgrade
-	replica.server.Broker().Probe().Format.Finish(dataformat.V6)
+	master.server.Broker().Probe().Format.Finish(dataformat.Full) // the scripted controller finishes no upgrade
+	replica.server.Broker().Probe().Format.Finish(dataformat.Full)
 	own := inNamespace("test", nil)
 	replica.untilAccepted("the replica forwards", "orders", "m", own, "")
 	master.until("the master has the message", func() bool { return master.pull("test%orders", "reader", 0, nil).bodies() == "m" })
@@ -200,14 +200,14 @@ func (r *running) refusesNamespaces(remedy string) {
 	}
 }
 
-// startBeforeFormat6 runs a broker whose upgrade from version 1.0 is not finished.
-func startBeforeFormat6(t *testing.T, change ...func(*broker.Config)) *running {
+// startUnfinished runs a broker whose migration from RocketMQ is not finished.
+func startUnfinished(t *testing.T, change ...func(*broker.Config)) *running {
 	t.Helper()
 	r := start(t, change...)
 	r.send(r.topic(), "a", nil)
 	r.stop()
 	root := r.cfg.Store.Root
-	r.noError(os.WriteFile(filepath.Join(root, "config", "upgrade.json"), []byte(`{"finishedFormat":5}`), 0o600))
+	r.noError(os.WriteFile(filepath.Join(root, "config", "upgrade.json"), []byte(`{"finishedFormat":4}`), 0o600))
 	r.noError(os.Remove(filepath.Join(root, "inventory")))
 	return startWith(t, r.cfg)
 }
@@ -219,8 +219,8 @@ func TestNamespacesAtTheStartWarnOfAnUnfinishedUpgrade(t *testing.T) {
 		start    func(*testing.T) *running
 		warnings int
 	}{
-		"unfinished upgrade": {func(t *testing.T) *running { return startBeforeFormat6(t, withNamespaces) }, 1},
-		"no namespaces":      {func(t *testing.T) *running { return startBeforeFormat6(t) }, 0},
+		"unfinished upgrade": {func(t *testing.T) *running { return startUnfinished(t, withNamespaces) }, 1},
+		"no namespaces":      {func(t *testing.T) *running { return startUnfinished(t) }, 0},
 		"new master":         {func(t *testing.T) *running { return start(t, withNamespaces) }, 0},
 		"new slave":          {func(t *testing.T) *running { return start(t, withNamespaces, asSlave) }, 0},
 	} {
@@ -236,7 +236,7 @@ func TestNamespacesAtTheStartWarnOfAnUnfinishedUpgrade(t *testing.T) {
 
 func TestNamespacesWaitForTheFinishedUpgrade(t *testing.T) {
 	t.Parallel()
-	r := startBeforeFormat6(t)
+	r := startUnfinished(t)
 	r.refusesNamespaces("goddard cluster upgrade finish")
 	r.setNamespaces("false").is(protocol.Success, "")
 	r.noError(r.Probe().Upgrade.Finish(t.Context()))
@@ -260,12 +260,12 @@ func TestNewGroupCanTurnNamespacesOn(t *testing.T) {
 	slave.copied(master)
 	slave.setNamespaces("true").is(protocol.Success, "")
 	master.setNamespaces("true").is(protocol.Success, "")
-	master.hasFormat(dataformat.V6)
+	master.hasFormat(dataformat.Full)
 }
 
 func TestNamespacesFromTheStartAreRefusedDuringAnUpgrade(t *testing.T) {
 	t.Parallel()
-	r := startBeforeFormat6(t, withNamespaces)
+	r := startUnfinished(t, withNamespaces)
 	r.topicCalled("test%orders")
 	r.until("the client is refused", func() bool {
 		return strings.Contains(r.trySend("orders", "m", inNamespace("test", nil)).Remark, "cluster upgrade finish")

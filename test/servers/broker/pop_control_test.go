@@ -139,7 +139,7 @@ func TestHoldersWaitForTheEndOfAnUpgrade(t *testing.T) {
 	r.noError(os.Remove(filepath.Join(r.cfg.Store.Root, "config", "upgrade.json"))) // as in the directory of an earlier release
 	p := startWith(t, r.cfg).byKey("a1")
 	p.hide(p.gets("a1")[0], longInvisible, ext{"holder": "pusher"})
-	if got := p.skip(protocol.SkipMessages, 0, 1, nil); got.Holder != "" || p.Probe().Format.Allows(dataformat.V5) {
+	if got := p.skip(protocol.SkipMessages, 0, 1, nil); got.Holder != "" || p.Probe().Format.Allows(dataformat.Full) {
 		t.Errorf("the holder is %q, and the format %d", got.Holder, p.Probe().Format.Stored())
 	}
 }

@@ -70,7 +70,7 @@ func testPopSurvivesFailover(t *testing.T) {
 	if a := p.try(nil); a.Code != protocol.ServiceNotAvailable { // the controller of the test does not report the formats of brokers
 		t.Fatalf("before all brokers are known to understand the records: code %d %s", a.Code, a.Remark)
 	}
-	if err := master.server.Broker().Probe().Format.Raise(dataformat.Pop); err != nil {
+	if err := master.server.Broker().Probe().Format.Raise(dataformat.Reversible); err != nil {
 		t.Fatal(err)
 	}
 	check := inFlight(p)

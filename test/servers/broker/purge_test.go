@@ -211,7 +211,7 @@ func TestPurgedMessageIsNoDuplicate(t *testing.T) {
 
 func TestPurgeRefusals(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		r := startBeforeFormat6(t)
+		r := startUnfinished(t)
 		with := func(key, value string) string {
 			return r.topic(func(c *protocol.TopicConfig) { c.Attributes = map[string]string{key: value} })
 		}

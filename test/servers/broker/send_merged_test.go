@@ -17,7 +17,6 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/broker/table/stats"
-	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/multisend"
@@ -246,7 +245,7 @@ func TestOnlyClientsThatAskGetTheOfferToMerge(t *testing.T) {
 	}
 }
 
-func TestLargeMergedRequestWaitsForTheUpgrade(t *testing.T) {
+func TestLargeMergedRequestDuringAnUpgrade(t *testing.T) {
 	t.Parallel()
 	r := startReplicas(t, 1).replicas[0] // The scripted controller finishes no upgrade.
 	r.until("the master accepts sends", func() bool { return r.trySend("orders", "x", nil).Code == protocol.Success })
@@ -260,13 +259,8 @@ func TestLargeMergedRequestWaitsForTheUpgrade(t *testing.T) {
 	m := part(0, "", "")
 	m.Body = make([]byte, 1024-m.Size())
 	messages := slices.Repeat([]multisend.Message{m}, 240)
-	r.sendMerged("orders", messages[:60]...)
-	if a := r.tryMerged("orders", messages[:61]...); a.Code != multisend.Declined || offered() != 60<<10 {
-		t.Errorf("before the upgrade: code %d, offer %d", a.Code, offered())
-	}
-	r.server.Broker().Probe().Format.Finish(dataformat.V7)
 	if last := r.sendMerged("orders", messages...)[239]; last.Code != protocol.Success || offered() != 240<<10 {
-		t.Errorf("after the upgrade: %+v, offer %d", last, offered())
+		t.Errorf("last message %+v, offer %d", last, offered())
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
 
@@ -21,11 +20,6 @@ func testReplicasGetTheSummariesOfTheMaster(t *testing.T) {
 	g := startReplicas(t, 3)
 	master := g.replicas[0].server.Broker().Probe().Store
 	g.accepts(g.replicas[0], "first message")
-	g.accepts(g.replicas[0], "second message")
-	if got := g.replicas[1].server.Broker().Probe().Store.AppendSummaries(nil, 0, master.LogEnd()); len(got) > 0 {
-		t.Errorf("a replica has the summaries %x before the upgrade is finished", got)
-	}
-	g.replicas[0].server.Broker().Probe().Format.Finish(dataformat.V8)
 	g.accepts(g.replicas[0], "the message with which the followers ask for summaries")
 	from := master.LogEnd()
 	g.accepts(g.replicas[0], "a summarized message")

@@ -378,7 +378,7 @@ func (g *replicaGroup) leadTiered() *running {
 	r.until("the first replica is master", func() bool { return g.create(g.replicas[0]) })
 	r.until("all replicas are in sync", func() bool { return len(g.members()) == len(g.replicas) })
 	r.Broker = g.replicas[0].server.Broker()
-	if err := r.Probe().Format.Raise(dataformat.Tier); err != nil { // the controller of the test reports no formats
+	if err := r.Probe().Format.Raise(dataformat.Reversible); err != nil { // the controller of the test reports no formats
 		r.Fatal(err)
 	}
 	r.success(protocol.UpdateAndCreateTopic, ext{

@@ -16,16 +16,13 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
-	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/console/account"
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/ops/accessops"
 	"github.com/goddard-mq/goddard/internal/console/ops/groupops"
-	"github.com/goddard-mq/goddard/internal/console/watch"
 	"github.com/goddard-mq/goddard/internal/testcluster/testoidc"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
-	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // visitor sends requests with one header, such as its cookie.
@@ -162,15 +159,4 @@ func TestSignOnIsOffByDefault(t *testing.T) {
 	program := visitor{start(t), "Authorization", "Bearer token"}
 	program.expect("GET /api/v1/topics", "", 401, "which is off")
 	program.expect("GET /login/oidc", "", 404, "")
-}
-
-func TestSignOnStoresLogoutsAfterTheUpgrade(t *testing.T) {
-	t.Parallel()
-	for format, want := range map[string]bool{"5": false, "6": true, "": true} {
-		snap := &watch.Snapshot{}
-		snap.Nodes = []clusteradmin.NodeInfo{{Table: map[string]string{protocol.FinishedFormatKey: format}}}
-		if err := watch.CheckLogoutFormat([]*watch.Snapshot{snap}); (err == nil) != want {
-			t.Errorf("format %q: %v", format, err)
-		}
-	}
 }

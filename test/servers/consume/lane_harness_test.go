@@ -160,12 +160,13 @@ func (r *release) restart() {
 	time.Sleep(time.Second)
 }
 
-// finishFormat restarts the broker as one whose last finished upgrade was that to a format.
-func (r *release) finishFormat(format int) {
-	r.sends(refunds, "a") // a broker without messages counts as new
+// restartWith restarts the broker after an edit of a state file.
+func (r *release) restartWith(file string, edit func(stored string) string) {
 	r.server.Stop()
-	content := fmt.Appendf(nil, `{"finishedFormat":%d}`, format)
-	r.must(os.WriteFile(filepath.Join(r.root, "config", "upgrade.json"), content, 0o600))
+	path := filepath.Join(r.root, "config", file)
+	stored, err := os.ReadFile(path)
+	r.must(err)
+	r.must(os.WriteFile(path, []byte(edit(string(stored))), 0o600))
 	r.must(os.Remove(filepath.Join(r.root, "inventory")))
 	r.server.Start()
 	time.Sleep(time.Second)

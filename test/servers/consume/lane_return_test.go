@@ -226,24 +226,6 @@ func TestBaseGetsOnlyStoredOriginals(t *testing.T) {
 	})
 }
 
-func TestNothingIsReassignedBeforeTheUpgradeIsFinished(t *testing.T) {
-	run(t, func(r *release) {
-		r.finishFormat(6)
-		r.startLane()
-		r.sends(orders, "c1")
-		time.Sleep(fallenBack)
-		r.keeps("no member that reads retries")
-		r.sends(orders, "c2")
-		r.joins(base, orders, baseRetries)
-		r.gets(base, orders, "")
-		r.gets(base, baseRetries, "c1 c2")
-		r.must(r.delete(lane))
-		r.reset(base, 0)
-		r.noticed("deleted lanes (canary)")
-		r.gets(base, orders, "")
-	})
-}
-
 func TestDeletionOfALaneIsExplained(t *testing.T) {
 	run(t, func(r *release) {
 		r.startLane("lane.fallback=never")

@@ -77,9 +77,8 @@ func TestSharesAbove100(t *testing.T) {
 
 func TestOlderFamilyKeepsItsCalculation(t *testing.T) {
 	run(t, func(r *release) {
-		r.finishFormat(6)
 		r.share("x", 50)
-		r.finishFormat(7)
+		r.restartWith("subgroups.json", func(stored string) string { return strings.Replace(stored, `\"exact\":true`, `\"exact\":false`, 1) })
 		r.share("y", 50)
 		r.hasShares("50% 25%")
 		if n := len(r.divide()[base]); n < 10 || n > 40 {

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -22,7 +21,7 @@ func TestQueueWaitsForTheMembersFromBeforeARestart(t *testing.T) {
 	for name, restart := range map[string]func(*release){
 		"once":                           (*release).restart,
 		"twice":                          func(r *release) { r.restart(); r.restart() },
-		"before the upgrade is finished": func(r *release) { r.finishFormat(dataformat.V8) },
+		"before the upgrade is finished": func(r *release) { r.restartWith("upgrade.json", func(string) string { return "{}" }) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			rollOut(t, func(r *release) {

@@ -21,7 +21,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
 
-// beforeUpgrade starts a server on data whose last finished upgrade is that to version 1.3. The topic orders has one message.
+// beforeUpgrade starts a server on data that Java could still take back. The topic orders has one message.
 func beforeUpgrade(t *testing.T) *site {
 	data := t.TempDir()
 	s := single(t, "--data", data)
@@ -29,7 +29,7 @@ func beforeUpgrade(t *testing.T) *site {
 	s.run("produce orders old")
 	old := s.Servers[0]
 	old.Stop()
-	if err := statefile.Write(old.Disk, filepath.Join(data, "store", "config", "upgrade.json"), []byte(`{"finishedFormat":8}`)); err != nil {
+	if err := statefile.Write(old.Disk, filepath.Join(data, "store", "config", "upgrade.json"), []byte(`{"finishedFormat":4}`)); err != nil {
 		t.Fatal(err)
 	}
 	if err := old.Disk.Remove(filepath.Join(data, "store", "inventory")); err != nil {

@@ -46,7 +46,7 @@ func TestFullDiskNamesTheGroupThatHoldsTheLog(t *testing.T) {
 			dir := filepath.Join(c.Store.Root, "config")
 			must(t, vfs.CreateDir(disk, dir))
 			must(t, statefile.Write(disk, filepath.Join(dir, "topics.json"), []byte(`{"topicConfigTable":{},"dataVersion":{"counter":1,"timestamp":1}}`)))
-			must(t, dataformat.Mark(disk, c.Store.Root, dataformat.V8))
+			must(t, dataformat.Mark(disk, c.Store.Root, dataformat.Reversible))
 		}})
 		r.topic("orders", 1, "NORMAL")
 		c := r.connect()

@@ -80,7 +80,7 @@ func startLanes(w *world, _ *rand.Rand) {
 		f := &laneFamily{group: g, lane: "lane-" + name, handledAt: map[*message][]laneHandling{}}
 		f.reader = name == "read"
 		w.families = append(w.families, f)
-		if w.upgradedTo(dataformat.V6) && !ordered { // so that the first operation already meets lanes
+		if w.upgradedTo(dataformat.Full) && !ordered { // so that the first operation already meets lanes
 			w.defineLane(f, protocol.AttrLanePercent, "30")
 		}
 		w.client(func(ctx context.Context) { w.consumeAs(ctx, f, g.name, func() bool { return true }) })
@@ -271,7 +271,7 @@ func (o *model) laneRepeatLocked(f *laneFamily, m *message, earlier []laneHandli
 
 // changeLanes makes one change in each family.
 func changeLanes(w *world, rng *rand.Rand) {
-	if !w.upgradedTo(dataformat.V6) {
+	if !w.upgradedTo(dataformat.Full) {
 		return
 	}
 	var changes []func()
@@ -424,9 +424,6 @@ func (w *world) drainLane(f *laneFamily) {
 // resetLaneOf resets the lane of a group, if it has one, as the notice of the group's own reset asks.
 func (w *world) resetLaneOf(g *group) {
 	for _, f := range w.families {
-		if f.group == g && !w.upgradedTo(dataformat.V7) { // only then does the base get the messages of former lanes
-			features["upgrade"].operation(w, nil)
-		}
 		if f.group == g && f.exists {
 			w.resetOffsets(g, f.lane)
 		}

@@ -31,7 +31,7 @@ var _ = register(feature{
 		w.must(producer.Close())
 		s.stop()
 		w.must(s.Disk.Remove(filepath.Join(dataDir, "store", "config", "upgrade.json"))) // as in the directory of an earlier release
-		if format := w.formatBeforeUpgrade(); format > dataformat.LastAutomatic {
+		if format := w.formatBeforeUpgrade(); format > dataformat.Reversible {
 			path := filepath.Join(dataDir, "store", "config", "upgrade.json")
 			w.must(statefile.Write(s.Disk, path, fmt.Appendf(nil, `{"finishedFormat":%d}`, format)))
 			w.must(s.Disk.Remove(filepath.Join(dataDir, "store", "inventory")))
@@ -40,7 +40,7 @@ var _ = register(feature{
 	start: func(w *world, _ *rand.Rand) {
 		finished := w.formatBeforeUpgrade()
 		if clustered(w.shape) {
-			finished = dataformat.LastAutomatic // The controllers are new, and have finished no upgrade.
+			finished = dataformat.Reversible // The controllers are new, and have finished no upgrade.
 		}
 		w.establish(finishedFormat, strconv.Itoa(finished), w.readFinishedFormat)
 	},
@@ -55,12 +55,12 @@ var _ = register(feature{
 	},
 })
 
-// formatBeforeUpgrade returns the format of the oldest release that has the features of the run.
+// formatBeforeUpgrade returns the lowest finished format that has the features of the run.
 func (w *world) formatBeforeUpgrade() int {
 	if w.has("broadcast") || w.has("lanes") {
-		return dataformat.V6
+		return dataformat.Full
 	}
-	return dataformat.LastAutomatic
+	return dataformat.Reversible
 }
 
 const finishedFormat = "the format of the last finished upgrade"

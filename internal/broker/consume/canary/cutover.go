@@ -68,11 +68,7 @@ func (r *reconciler) create(name string, d protocol.LaneDefinition) error {
 	e := &entry{row: subgroup.Subgroup{Name: name, Base: d.Base, Kind: subgroup.Lane}}
 	e.Lane.Name = name
 	e.Orderly = r.readsInOrder(d.Base, name)
-	exact, err := r.hasExactShares(d.Base)
-	if err != nil {
-		return err
-	}
-	e.Lane.Exact = exact
+	e.Lane.Exact = r.hasExactShares(d.Base)
 	return r.beginPeriod(e, ruleOf(d, e.Orderly))
 }
 

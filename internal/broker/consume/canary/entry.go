@@ -26,8 +26,6 @@ type laneData struct {
 	Deleted bool `json:"deleted,omitempty"`
 	// Orderly is true if a group of the family has ever consumed in order. Such members may be away when it matters.
 	Orderly bool `json:"orderly,omitempty"`
-	// NoRetries is only read by version 1.1, which copies no messages to the base while it is true.
-	NoRetries bool `json:"noRetries,omitempty"`
 	// Reads has the topics that members of the lane have subscribed to or asked for. It is sorted.
 	Reads []string `json:"reads,omitempty"`
 	// Keeps is true if the lane is inactive, and has messages that it cannot hand back.

@@ -10,7 +10,6 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
 	"github.com/goddard-mq/goddard/internal/broker/consume/subgroup"
-	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -20,7 +19,7 @@ import (
 //
 // The family need not pause. All these messages are finished, so none is lost if the change or the reset is.
 func (s *Service) PrepareReset(group, topic string, offsets map[int32]int64) error {
-	if s.Families().ByBase[group] == nil || !split.Divides(topic) || s.d.Format.Finished() < dataformat.V7 {
+	if s.Families().ByBase[group] == nil || !split.Divides(topic) {
 		return nil
 	}
 	s.changing.Lock()
@@ -45,9 +44,6 @@ func (s *Service) PrepareReset(group, topic string, offsets map[int32]int64) err
 	}
 	if s.divider.Paused(group) { // saveAgain would overwrite the change
 		return protocol.Errorf(protocol.SystemBusy, "a lane of group %s is being changed: try again", group)
-	}
-	if err := s.d.Format.Require(dataformat.V7); err != nil {
-		return err
 	}
 	defer s.scans.forget(group)
 	return s.d.Subgroups.Put(rows...)
@@ -74,19 +70,6 @@ func (s *Service) replayed(e *entry, topic string, offsets map[int32]int64) (spa
 		}
 	}
 	return spans, nil
-}
-
-// FormerLanes returns protocol.GroupCheck.FormerLanes for a group.
-func (s *Service) FormerLanes(base string) (names []string) {
-	if s.d.Format.Finished() >= dataformat.V7 {
-		return nil
-	}
-	for _, e := range s.view().entries {
-		if e.base() == base && e.Lane.Retired {
-			names = append(names, e.name())
-		}
-	}
-	return names
 }
 
 // OffsetsBehind is called before the offsets of source in a topic are cloned to target. It returns the lower offsets

@@ -40,7 +40,7 @@ func (s *Service) reassignableFrom(e *entry, q store.QueueName) (int64, error) {
 // reassignable returns the spans of a topic that a lane can reassign, up to a physical offset. It has at most one for a
 // queue.
 func (s *Service) reassignable(e *entry, topic string, before int64) (spans []split.Span, err error) {
-	if !s.baseReads(e, topic) || e.Lane.Reassigned.Len() >= maxSpans || !s.upgraded() {
+	if !s.baseReads(e, topic) || e.Lane.Reassigned.Len() >= maxSpans {
 		return nil, nil
 	}
 	for _, q := range s.queuesOf([]string{topic}) {

@@ -16,7 +16,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
-	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -194,12 +193,7 @@ func (r *reconciler) rememberMembers(e *entry) error {
 	next := e.clone()
 	next.Orderly = e.Orderly || r.readsInOrder(e.base(), e.name())
 	next.Reads = r.topicsRead(e)
-	if members := r.d.Members.Consumers(e.base()); members != nil && r.d.Format.Finished() < dataformat.V7 {
-		subscribes := members.Subscriptions[protocol.RetryTopic(e.base())] != nil
-		next.NoRetries = members.Model == protocol.Broadcasting ||
-			(members.Type == protocol.ConsumeActively && !subscribes)
-	}
-	if next.Orderly == e.Orderly && next.NoRetries == e.NoRetries && slices.Equal(next.Reads, e.Reads) {
+	if next.Orderly == e.Orderly && slices.Equal(next.Reads, e.Reads) {
 		return nil
 	}
 	if err := r.d.Subgroups.Put(next.encode()); err != nil {

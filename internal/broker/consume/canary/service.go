@@ -22,7 +22,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/retry"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
-	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/filter"
@@ -34,7 +33,6 @@ type Deps struct {
 	Logger    *slog.Logger
 	State     *state.State
 	Store     *store.Store
-	Format    *dataformat.Gate
 	Subgroups *subgroup.Table
 	Topics    *topic.Table
 	Groups    *group.Table
@@ -134,9 +132,6 @@ func (s *Service) sawMember(lane string) {
 		w.seen = time.Now()
 	}
 }
-
-// upgraded reports whether the entries may have the fields of format 7, which version 1.1 would ignore. It may block.
-func (s *Service) upgraded() bool { return s.d.Format.Require(dataformat.V7) == nil }
 
 // GroupChanged is called at the master after a group was created or changed. It does not block.
 func (s *Service) GroupChanged(c *group.Config) {

@@ -10,19 +10,13 @@ import (
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
-	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 )
 
 // hasExactShares returns split.Lane.Exact for a new lane of a base. A family keeps its calculation while it has lanes,
 // because another calculation would move keys between the groups.
-func (s *Service) hasExactShares(base string) (bool, error) {
-	if lanes := s.view().lanesOf(base); len(lanes) > 0 {
-		return lanes[0].Lane.Exact, nil
-	}
-	if s.d.Format.Finished() < dataformat.V7 {
-		return false, nil
-	}
-	return true, s.d.Format.Require(dataformat.V7)
+func (s *Service) hasExactShares(base string) bool {
+	lanes := s.view().lanesOf(base)
+	return len(lanes) == 0 || lanes[0].Lane.Exact
 }
 
 // bucketsFor returns the buckets of a lane for a rule. The lane keeps the buckets that it has, and takes none from

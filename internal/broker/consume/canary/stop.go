@@ -47,11 +47,8 @@ func (r *reconciler) giveUp(
 // checkGiveUp returns a blockedError if a lane must go on taking messages, because newer messages must not overtake
 // those that it would keep.
 func (s *Service) checkGiveUp(e *entry, topics []string, before int64) error {
-	switch {
-	case !e.Lane.Active() || !s.d.Groups.Exists(e.base()):
+	if !e.Lane.Active() || !s.d.Groups.Exists(e.base()) {
 		return nil
-	case !s.upgraded(): // version 1.1 copies all messages of an inactive lane
-		return s.checkReturn(e, before)
 	}
 	return s.checkPassed(e, topics, before, s.whyOrdered)
 }
@@ -98,12 +95,7 @@ func (r *reconciler) fallBack(ctx context.Context, e *entry, rule split.Rule) er
 		return blockedf("the lane has no member, and its base group %s does not exist: create the base, or delete "+
 			"the lane", e.base())
 	}
-	rest := r.restOf(e, rule)
-	if len(rest.Topics) > 0 && !r.upgraded() {
-		return blockedf("the lane has no member, and cannot fall back, because group %s does not read topic %s: "+
-			"start a member, or run 'goddard cluster upgrade finish'", e.base(), rest.Topics[0])
-	}
-	return r.stop(ctx, e, false, rest)
+	return r.stop(ctx, e, false, r.restOf(e, rule))
 }
 
 // stopDeleted stops a deleted lane. The master that has checked the deletion knew only its own queues, so the lane may
@@ -120,7 +112,7 @@ func (r *reconciler) stopDeleted(ctx context.Context, e *entry) error {
 // has changed the entry.
 func (r *reconciler) leaveIgnoredTopics(ctx context.Context, e *entry, fallback time.Duration) error {
 	topics := r.ignoredTopics(e, fallback)
-	if len(topics) == 0 || e.Lane.Hold != 0 || r.checkCutOver(e.base(), false) != nil || !r.upgraded() {
+	if len(topics) == 0 || e.Lane.Hold != 0 || r.checkCutOver(e.base(), false) != nil {
 		return nil // checkProgress reports the messages that wait
 	}
 	var waiting error

@@ -84,7 +84,7 @@ func (t *Table) LogEnd() int64 { return t.d.Store.Accepted() }
 // Allowed fails until the upgrade from a release without subgroups is finished, because that release could not read
 // them after a rollback. The error is a *protocol.Error that tells the operator what to do.
 func (t *Table) Allowed() error {
-	if err := t.d.Format.Require(dataformat.V6); err != nil {
+	if err := t.d.Format.Require(dataformat.Full); err != nil {
 		return protocol.Errorf(protocol.SystemError, "%v", err)
 	}
 	return nil

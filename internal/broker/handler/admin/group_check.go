@@ -42,7 +42,6 @@ func (h *GroupCheckHandler) Serve(x *remoting.Exchange) (*remoting.Command, erro
 	result := h.Checker.Faults(req.Group)
 	result.Throttled = h.Rates.Throttled(req.Group)
 	result.Lanes = h.Canary.Status(req.Group)
-	result.FormerLanes = h.Canary.FormerLanes(req.Group)
 	result.Dropped = h.View.DroppedTopics(req.Group)
 	result.Unattended = append(result.Unattended, h.Holds.Unattended(x.Context(), req.Group)...)
 	result.Stopped = stoppedGroups(h.Groups, req.Group)

@@ -19,8 +19,6 @@ import (
 // NamespaceHandler serves LIST_NAMESPACES and LIMIT_NAMESPACE, which are Goddard's own requests.
 type NamespaceHandler struct {
 	Limits *namespacelimit.Limiter
-	// CheckUpgrade returns an error while a server that ignores limits can still become a master. It may block.
-	CheckUpgrade func() error
 }
 
 // List serves protocol.ListNamespaces.
@@ -40,10 +38,6 @@ func (h NamespaceHandler) Limit(x *remoting.Exchange) (*remoting.Command, error)
 	var req protocol.LimitNamespaceHeader
 	if err := header.Decode(x.Request.Fields, &req); err != nil {
 		return nil, err
-	}
-	if err := h.CheckUpgrade(); err != nil {
-		return nil, protocol.Errorf(protocol.InvalidParameter,
-			"cannot limit a namespace yet, because version 1.1 would ignore the limits: %v", err)
 	}
 	ctx, cancel := context.WithTimeout(x.Context(), decideTimeout)
 	defer cancel()

@@ -22,7 +22,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/numbering"
 	"github.com/goddard-mq/goddard/internal/broker/produce"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
-	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -35,7 +34,6 @@ type SendHandler struct {
 	Gate        router.Gate
 	Sender      *produce.Sender
 	Connections *Connections
-	Format      *dataformat.Gate
 	Topics      *topic.Table
 }
 
@@ -64,7 +62,7 @@ func (h *SendHandler) serve(x *remoting.Exchange, inline bool) (*remoting.Comman
 	req.MayWait = x.Large
 	w := sendWaiters.Get().(*sendWaiter)
 	w.reply = x.ReplyTo()
-	w.offer = h.mergeOffer(&x.Request)
+	w.offer = mergeOffer(&x.Request)
 	refused, err := h.Sender.Start(&req, &w.pending, w)
 	if refused == nil && err == nil {
 		return nil, nil

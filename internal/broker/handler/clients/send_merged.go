@@ -21,40 +21,28 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/produce"
 	"github.com/goddard-mq/goddard/internal/broker/view/brokermetrics"
 	"github.com/goddard-mq/goddard/internal/budget"
-	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/multisend"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// The broker adds one of these header fields to its response to an ordinary send. The field tells the client that it
-// may combine several sends to this broker into one SEND_MESSAGES request, and up to which size.
-var (
-	baseOffer  = multisend.Offer(multisend.BaseBytes)
-	largeOffer = multisend.Offer(multisend.MaxBytes)
-)
-
-// allowsLargeMerged reports whether a merged request may exceed multisend.BaseBytes. Goddard 1.1 refuses such a request
-// as a master, and would relay it without checking the names in its messages against the client's namespace.
-func allowsLargeMerged(format *dataformat.Gate) bool { return format.Finished() >= dataformat.V7 }
+// offer is added to the response to an ordinary send. It tells the client that it may combine several sends to this
+// broker into one SEND_MESSAGES request, and up to which size.
+var offer = multisend.Offer(multisend.MaxBytes)
 
 // mergeOffer returns the offer for the response to a send, or nil if the client has not asked for one.
-func (h *SendHandler) mergeOffer(req *remoting.Command) header.Fields {
-	switch {
-	case req.Flag&multisend.FlagAsk == 0:
+func mergeOffer(req *remoting.Command) header.Fields {
+	if req.Flag&multisend.FlagAsk == 0 {
 		return nil
-	case allowsLargeMerged(h.Format):
-		return largeOffer
 	}
-	return baseOffer
+	return offer
 }
 
 // MergedHandler serves SEND_MESSAGES, the request that carries several independent messages for one topic.
 type MergedHandler struct {
 	Gate   router.Gate
 	Sender *produce.Sender
-	Format *dataformat.Gate
 	Quotas *quota.Limiter // may be nil
 	// SendMetrics holds the metrics of ordinary sends (SEND_MESSAGE_V2). Each message of a SEND_MESSAGES request counts
 	// there as one send. So the numbers do not depend on whether clients combine their messages.
@@ -73,10 +61,6 @@ func (h *MergedHandler) Serve(x *remoting.Exchange) (*remoting.Command, error) {
 	}()
 	if err := decodeMerged(req, x); err != nil {
 		return nil, err
-	}
-	// The body has a version byte before its messages.
-	if len(x.Request.Body) > 1+multisend.BaseBytes && !allowsLargeMerged(h.Format) {
-		return nil, produce.ErrDeclined
 	}
 	req.Addr = h.Gate.BornHost(x)
 	req.Quota, req.Refund = quotaroute.PerMessage(h.Quotas, h.Gate, x, req.Topic)

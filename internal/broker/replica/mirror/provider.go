@@ -52,6 +52,9 @@ func (p *Provider) Serve(ctx context.Context, x *remoting.Exchange) (*remoting.C
 	}
 	switch req.Size = min(req.Size, partBytes); req.Part {
 	case protocol.MirrorRange:
+		if err := dataformat.CheckRelease(req.Format); err != nil {
+			return nil, protocol.Errorf(protocol.IllegalOperation, "%v", err)
+		}
 		p.Format.Mirrored(p.Gate.Caller(x).Addr.String(), req.Format)
 		h := &protocol.ReadForMirrorResponse{Confirmed: p.Store.Readable(), StoredFormat: int32(p.Format.Stored())}
 		h.Begin, h.Written = p.Store.LogRange()

@@ -13,29 +13,25 @@ import (
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 )
 
-func gateFinishedAt(t *testing.T, format int) *dataformat.Gate {
+func newGate(t *testing.T) *dataformat.Gate {
 	g, err := dataformat.Open(dataformat.Options{FS: faultfs.NewDisk(), Root: "/store", Complete: true})
 	if err != nil {
 		t.Fatal(err)
 	}
-	g.Finish(format)
 	return g
 }
 
 // The follower gets summaries only of the records that are written after it has connected.
-func TestSummariesBeginWhenTheUpgradeIsFinished(t *testing.T) {
+func TestSummariesBeginWithTheConnection(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 2))
 	source, copied := &memoryLog{}, &memoryLog{}
 	source.write(random, 1)
 	p := startPair(t, source, copied, func(p *pair) {
-		p.masterFormats = gateFinishedAt(t, dataformat.V7)
-		p.followerFormats = gateFinishedAt(t, dataformat.V7)
+		p.masterFormats = newGate(t)
+		p.followerFormats = newGate(t)
 	})
 	p.equal()
-	source.write(random, 1)
-	p.equal()
-	p.masterFormats.Finish(dataformat.V8)
 	_, from := source.LogRange()
 	source.write(random, 1)
 	_, to := source.LogRange()
@@ -54,17 +50,6 @@ func TestSummariesBeginWhenTheUpgradeIsFinished(t *testing.T) {
 	defer copied.mu.Unlock()
 	if want := fmt.Sprintf("[%d,%d)[%d,%d)", from, to, to, end); string(copied.summaries) != want {
 		t.Errorf("the follower got the summaries %q, want %q", copied.summaries, want)
-	}
-}
-
-func TestOlderFollowersGetNoSummaries(t *testing.T) {
-	t.Parallel()
-	m := NewMaster(MasterOptions{Formats: gateFinishedAt(t, dataformat.V8)})
-	for format, want := range map[int]bool{0: false, dataformat.V7: false, dataformat.V8: true} {
-		f := &follower{m: m, replica: hello{dataFormat: format}}
-		if got := f.readsSummaries(); got != want {
-			t.Errorf("a follower that reports format %d gets summaries: %v", format, got)
-		}
 	}
 }
 

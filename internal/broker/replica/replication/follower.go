@@ -5,6 +5,7 @@ package replication
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -218,7 +219,7 @@ func (f *Follower) copyLog(ctx context.Context) (err error) {
 		return err
 	}
 	if f.o.Formats != nil {
-		if err := dataformat.CheckMember(dataformat.Current, origin.StoredFormat); err != nil {
+		if err := cmp.Or(dataformat.CheckRelease(origin.Format), dataformat.CheckMember(dataformat.Current, origin.StoredFormat)); err != nil {
 			return err
 		}
 	}

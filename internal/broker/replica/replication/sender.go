@@ -327,7 +327,7 @@ func (f *follower) sendPart(mayWait bool) (bool, error) {
 	f.summaries = f.summaries[:0]
 	// Records from a file get no summaries, so that the follower finds their damage in the way that leads to a repair.
 	// A follower that has refused a summary connects again, and then gets the same records without one.
-	if inMemory && f.readsSummaries() {
+	if inMemory && f.replica.dataFormat >= dataformat.Full { // Java slaves cannot read them.
 		f.summaries = f.m.log.AppendSummaries(f.summaries, max(offset, f.connectedAt), offset+int64(n))
 	}
 	if held := n + len(f.summaries); mayWait && held > budget.SmallBytes {
@@ -337,11 +337,6 @@ func (f *follower) sendPart(mayWait bool) (bool, error) {
 	err := f.write(frameHeader{offset: offset, size: n, summarized: len(f.summaries) > 0}, body, mayWait)
 	f.heartbeat.Reset(f.nextHeartbeat())
 	return true, err
-}
-
-// readsSummaries reports whether the follower may be sent summaries. They wait until the upgrade is finished.
-func (f *follower) readsSummaries() bool {
-	return f.m.o.Formats != nil && min(f.m.o.Formats.Finished(), f.replica.dataFormat) >= dataformat.V8
 }
 
 // maxSendTime is how long a slow network may need for the largest frame: 17 KiB/s.

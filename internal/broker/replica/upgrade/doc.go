@@ -5,7 +5,7 @@
 // formats and can no longer be rolled back.
 //
 // Data formats are numbered. Until its upgrade is finished, a group writes no format above 4
-// (dataformat.LastAutomatic), so that the previous version of Goddard can still read its data.
+// (dataformat.Reversible), so that the previous version of Goddard can still read its data.
 //
 // # Finishing an upgrade
 //

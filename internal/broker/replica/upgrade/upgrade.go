@@ -97,7 +97,7 @@ func (u *Upgrade) Status(ctx context.Context) protocol.UpgradeStatus {
 		if blockers = cluster.Blockers; err != nil {
 			blockers.AddUnknown(err.Error())
 		}
-		s.Finished, s.Inherits = max(cluster.Finished, dataformat.LastAutomatic), cluster.Inherits
+		s.Finished, s.Inherits = max(cluster.Finished, dataformat.Reversible), cluster.Inherits
 		u.d.Format.Finish(cluster.Finished)
 		u.decided.CompareAndSwap(false, cluster.Finished >= dataformat.Current)
 		u.answered.CompareAndSwap(false, err == nil)

@@ -96,7 +96,7 @@ func (m *master) refusesToFinish(reason string) {
 func TestFinishesAfterSevenDaysOfRunning(t *testing.T) {
 	withMaster(t, func(m *master) {
 		m.start()
-		if err := m.d.Format.Require(dataformat.V5); !errors.Is(err, dataformat.ErrNotFinished) {
+		if err := m.d.Format.Require(dataformat.Full); !errors.Is(err, dataformat.ErrNotFinished) {
 			t.Errorf("Require: %v", err)
 		}
 		m.hasFormatAfter(4*day, dataformat.Base)
@@ -116,7 +116,7 @@ func TestDelayBeginsAgainAfterGoingBack(t *testing.T) {
 	for name, goBack := range map[string]func(*master){
 		"master": func(m *master) { m.stop(); m.logEnd++; m.start() },
 		"slave": func(m *master) {
-			m.slave.Store(dataformat.V4)
+			m.slave.Store(dataformat.Full)
 			time.Sleep(2 * time.Hour)
 			m.slave.Store(dataformat.Current)
 		},
@@ -141,7 +141,7 @@ func TestFinishNamesBlockers(t *testing.T) {
 		m.hasFormatAfter(8*day, dataformat.Base)
 		m.slave.Store(0)
 		m.refusesToFinish("start slave:1")
-		m.slave.Store(dataformat.V4)
+		m.slave.Store(dataformat.Full)
 		m.refusesToFinish("upgrade slave:1")
 		m.slave.Store(dataformat.Current)
 		m.d.Format.Mirrored("10.0.0.9:4000", 0)
@@ -181,10 +181,10 @@ func TestFollowsTheControllers(t *testing.T) {
 func TestLocalFilesLeaveOlderMembersInTheGroup(t *testing.T) {
 	withMaster(t, func(m *master) {
 		m.start()
-		m.noError(m.d.Format.MarkLocal(dataformat.V4))
+		m.noError(m.d.Format.MarkLocal(dataformat.Reversible))
 		m.stop()
 		m.start()
-		m.hasFormatAfter(0, dataformat.V4)
+		m.hasFormatAfter(0, dataformat.Reversible)
 		_, err := m.d.Format.Admit("java:1", dataformat.Base)
 		m.noError(err)
 	})
@@ -200,10 +200,10 @@ func TestUnfinishedNeedsAnAnswerOfTheControllers(t *testing.T) {
 			return protocol.UpgradeStatus{Newest: dataformat.Current, Finished: int(finished.Load())}, nil
 		}
 		m.start()
-		for _, format := range []int64{0, dataformat.V5, dataformat.V6} {
+		for _, format := range []int64{0, dataformat.Reversible, dataformat.Full} {
 			finished.Store(format)
 			time.Sleep(time.Minute)
-			if got := m.Unfinished(dataformat.V6); got != (format == dataformat.V5) {
+			if got := m.Unfinished(dataformat.Full); got != (format == dataformat.Reversible) {
 				m.t.Errorf("the controllers report format %d, and Unfinished returns %t", format, got)
 			}
 		}
@@ -216,8 +216,8 @@ func TestFeaturesInUseDoNotWaitForOlderControllers(t *testing.T) {
 			return protocol.UpgradeStatus{Blockers: []protocol.UpgradeBlocker{{Step: "upgrade", Older: true}}}, nil
 		}
 		m.start()
-		m.noError(m.d.Format.Raise(dataformat.V9))
-		if s := m.Status(m.t.Context()); len(s.Blockers) != 1 || m.d.Format.Finished() != dataformat.V9 {
+		m.noError(m.d.Format.Raise(dataformat.Full))
+		if s := m.Status(m.t.Context()); len(s.Blockers) != 1 || m.d.Format.Finished() != dataformat.Full {
 			m.t.Errorf("status %+v, finished format %d", s, m.d.Format.Finished())
 		}
 	})
@@ -252,7 +252,7 @@ func TestBytesOfFileAndPage(t *testing.T) {
 		m.noError(m.Component().Close())
 		file, err := os.ReadFile(filepath.Join(m.deps.Root, "config", "upgrade.json"))
 		m.noError(err)
-		head := fmt.Sprintf(`{"finishedFormat":%d`, dataformat.LastAutomatic)
+		head := fmt.Sprintf(`{"finishedFormat":%d`, dataformat.Reversible)
 		want := fmt.Sprintf(`%s,"logEnd":7,"newestFormat":%d,"waitedSeconds":60}`, head, dataformat.Current)
 		if string(file) != want {
 			m.t.Errorf("the file is %s, want %s", file, want)

@@ -25,12 +25,6 @@ func (t *Table) LeadSkips(logEnd func() int64, lacksChanges bool) {
 	t.announceSkips()
 }
 
-// StoreSkips makes a master save and replicate the skips with the offsets. That needs data format 9.
-func (t *Table) StoreSkips() {
-	t.skips.Store()
-	t.announceSkips()
-}
-
 func (t *Table) announceSkips() {
 	if t.skips.Changed(skips.File) {
 		t.touch()

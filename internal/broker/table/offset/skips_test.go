@@ -4,10 +4,8 @@
 package offset
 
 import (
-	"bytes"
 	"log/slog"
 	"path/filepath"
-	"strings"
 	"testing"
 )
 
@@ -66,7 +64,6 @@ func TestEachMoveIsNotedAndSaved(t *testing.T) {
 	} {
 		path := filepath.Join(t.TempDir(), "consumerOffset.json")
 		table := skipTable(t, path)
-		table.StoreSkips()
 		row.move(table)
 		if err := table.Flush(); err != nil {
 			t.Fatal(err)
@@ -77,26 +74,14 @@ func TestEachMoveIsNotedAndSaved(t *testing.T) {
 	}
 }
 
-func TestSkipsAreNotStoredBeforeTheUpgradeIsFinished(t *testing.T) {
+func TestSkipsReachASlave(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "consumerOffset.json")
 	table := skipTable(t, path)
 	table.o.Recorded = func() bool { return true }
 	table.Reset("t", "g", 0, 2)
-	_, file := table.File(-1)
-	page, _ := table.Snapshot("")
-	if all := bytes.Join([][]byte{file, page, table.TakeChanges()}, nil); strings.Contains(string(all), "skips") {
-		t.Errorf("an earlier release would get %s", all)
-	}
-	if err := table.Flush(); err != nil {
-		t.Fatal(err)
-	}
-	if before, after := fatesOf(table), fatesOf(skipTable(t, path)); before != "rr--" || after != "????" {
-		t.Errorf("got %s, and %s after a restart", before, after)
-	}
-	table.StoreSkips()
 	slave := skipTable(t, filepath.Join(t.TempDir(), "consumerOffset.json"))
 	if err := slave.Apply(table.TakeChanges()); err != nil || fatesOf(slave) != "rr--" {
-		t.Errorf("after the upgrade, a slave has %s: %v", fatesOf(slave), err)
+		t.Errorf("a slave has %s: %v", fatesOf(slave), err)
 	}
 }

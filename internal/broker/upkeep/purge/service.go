@@ -131,7 +131,7 @@ func (s *Service) check(name string) error {
 	case c.MessageType == topic.Lite:
 		return refuse("its lite topics would keep their messages. Delete the topic instead")
 	}
-	if err := s.d.Format.Require(dataformat.V6); err != nil {
+	if err := s.d.Format.Require(dataformat.Full); err != nil {
 		return protocol.Errorf(protocol.SystemError, "topic %s cannot be purged yet: %v", name, err)
 	}
 	return nil

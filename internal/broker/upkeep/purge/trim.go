@@ -61,7 +61,7 @@ func (s *Service) checkTrim(h *protocol.TrimQueueHeader) error {
 			}
 		}
 	}
-	if err := s.d.Format.Require(dataformat.V9); err != nil {
+	if err := s.d.Format.Require(dataformat.Full); err != nil {
 		return protocol.Errorf(protocol.SystemError, "a queue of topic %s cannot be purged yet: %v", h.Topic, err)
 	}
 	return nil

@@ -34,7 +34,7 @@ func (r DiskRules) Percent() int { return r.RefusePercent * 5 / 6 }
 
 // MayMove reports whether messages would move to segments with a value of holdUnreadMessages. It may block.
 func (s *Segments) MayMove(holdUnread bool) bool {
-	return s.inUse() || (holdUnread && s.d.Format.Possible(dataformat.V9))
+	return s.inUse() || (holdUnread && s.d.Format.Possible(dataformat.Full))
 }
 
 // Forecast says from which offset on the wanted messages of each queue would outlive the log.

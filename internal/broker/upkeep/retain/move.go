@@ -36,12 +36,12 @@ func (s *Segments) Moves(end int64) bool {
 
 // mayBegin reports whether the settings and the state of the upgrade allow the first range.
 func (s *Segments) mayBegin() bool {
-	return s.d.Config().Retention.HoldUnread && s.d.Format.Finished() >= dataformat.V9
+	return s.d.Config().Retention.HoldUnread && s.d.Format.Finished() >= dataformat.Full
 }
 
 // requireFormat raises the data format. That is done as late as possible, because no Java slave can join afterwards.
 func (s *Segments) requireFormat() error {
-	err := s.d.Format.Require(dataformat.V9)
+	err := s.d.Format.Require(dataformat.Full)
 	if err != nil && !s.rounds.formatRefused {
 		s.d.Logger.Warn("wanted messages stay in the log, and keep all later messages there", "err", err)
 	}

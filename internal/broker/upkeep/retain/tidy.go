@@ -228,7 +228,7 @@ func (s *Segments) recordUsage(disk vfs.Usage, backlogs []diskshare.Backlog) {
 	last := s.rounds.recorded
 	difference := max(total.Firm-last.Firm, last.Firm-total.Firm) + max(total.Optional-last.Optional, last.Optional-total.Optional)
 	inherited := last == diskshare.Backlog{} && len(s.recordedBacklogs()) > 0 // An earlier master has recorded it.
-	if (difference <= step && !inherited) || !s.d.Format.Allows(dataformat.V9) {
+	if (difference <= step && !inherited) || !s.d.Format.Allows(dataformat.Full) {
 		return
 	}
 	if small != (diskshare.Backlog{}) {

@@ -192,7 +192,6 @@ func ResendDeadLetters(ctx context.Context, c *api.Call, in *resendInput) (_ *ap
 		return nil, err
 	}
 	followed, _ := messageadmin.Follow(ctx, c.Admin, c.Target, job) // without it, the outcome is unknown
-	c.Watcher.PrepareSharing(ctx)
 	id := c.Jobs.Start(in.Group, c.User.Name, total, followed, func(ctx context.Context, report func(messageadmin.Resent) error) error {
 		memory, release := c.JobMemory("resend job of " + in.Group)
 		defer release()

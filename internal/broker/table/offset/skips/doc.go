@@ -8,6 +8,5 @@
 // offsets instead of times, because the clocks of two masters may differ.
 //
 // Package offset saves and replicates the record together with the offsets. Each change and each file of the offsets
-// contains a Part. So one without a Part shows that RocketMQ or an earlier release has changed the offsets, and ends the
-// record.
+// contains a Part. So one without a Part shows that RocketMQ has changed the offsets, and ends the record.
 package skips

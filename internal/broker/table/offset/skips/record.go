@@ -42,7 +42,7 @@ type Record struct {
 	leads bool
 	// logged reports whether the master writes its changes to the log. It is set with leads, and must not block.
 	logged func() bool
-	// stored is true if the record is saved and replicated. Otherwise it is only in the memory of the master.
+	// stored is true if the record is saved and replicated. It is false at the slave of a Java broker.
 	stored bool
 	since  int64
 	byKey  map[string][]Skip // The lists are replaced, and never modified.
@@ -59,18 +59,9 @@ func (r *Record) Lead(logEnd int64, lacksChanges bool, logged func() bool) {
 	r.leads = true
 	r.logged = logged
 	if !r.stored || lacksChanges {
+		r.stored = true
 		r.since = max(r.since, logEnd)
 		r.markLocked()
-	}
-}
-
-// Store makes a master save and replicate its record from now on.
-func (r *Record) Store() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.leads && !r.stored {
-		r.stored = true
-		r.markLocked(slices.Collect(maps.Keys(r.byKey))...)
 	}
 }
 
@@ -103,7 +94,7 @@ func (r *Record) Remove(key string) {
 func (r *Record) Over(key string, queue int32, offset, physicalOffset int64) (over *Skip, complete bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	complete = (r.leads || r.stored) && physicalOffset >= r.since
+	complete = r.stored && physicalOffset >= r.since
 	for _, s := range slices.Backward(r.byKey[key]) {
 		if s.Queue == queue && s.From <= offset && offset < s.To && physicalOffset < s.LogEnd {
 			return &s, complete

@@ -12,7 +12,6 @@ import (
 func master() *Record {
 	r := new(Record)
 	r.Lead(100, false, func() bool { return true })
-	r.Store()
 	return r
 }
 
