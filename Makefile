@@ -142,7 +142,7 @@ $(CURDIR)/bin/goddard-%:
 	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && git archive $* | tar -x -C "$$dir" && CGO_ENABLED=0 $(GO) build -C "$$dir" -o $@ ./cmd/goddard
 
 upgrade: build $(OLD) ## upgrade from the last release and go back, under load; OLD=its program, by default built from git
-	E2E_BINARY=$(CURDIR)/bin/goddard E2E_RELEASE_BINARY=$(abspath $(OLD)) E2E_OLD_BINARY=$(abspath $(OLDEST)) $(GO) test -tags testall -count=1 -run '^Test(WayBack|RollingUpgrade)' -v ./test/e2e
+	E2E_BINARY=$(CURDIR)/bin/goddard E2E_RELEASE_BINARY=$(abspath $(OLD)) $(GO) test -tags testall -count=1 -run '^TestWayBack' -v ./test/e2e
 
 soak: build ## put load on a server for SOAKTIME, then check for leaked files, goroutines, memory and directories
 	E2E_BINARY=$(CURDIR)/bin/goddard E2E_SOAK=$(SOAKTIME) $(GO) test -tags testall -count=1 -run '^TestSoak$$' -v ./test/e2e
@@ -203,10 +203,8 @@ $(CURDIR)/bin/seaweedfs/bin/weed:
 	@command -v micromamba >/dev/null || { echo "micromamba is missing: install it, or install SeaweedFS 4.18 or later and set WEED=path of its program weed" >&2; exit 1; }
 	micromamba create --yes --quiet --prefix $(CURDIR)/bin/seaweedfs --channel conda-forge seaweedfs=4.18
 
-# The commit of the oldest released chart, 1.0.0, whose upgrade needs the most steps.
-CHART_BUILD := f3ec6b09
 # The static program that the pods of the released chart run. Only make test-long uses the released program here.
-CHART_OLD ?= $(if $(filter 1,$(GODDARD_LONG)),$(CURDIR)/bin/goddard-$(CHART_BUILD))
+CHART_OLD ?= $(if $(filter 1,$(GODDARD_LONG)),$(OLD))
 
 chart: build $(CHART_OLD) $(KUBERNETES)/helm ## run the Helm chart under Kubernetes' controllers; needs Linux, root, ip, and micromamba or KUBERNETES
 	$(KUBERNETES)/helm lint --quiet deploy/helm/goddard
@@ -214,7 +212,7 @@ chart: build $(CHART_OLD) $(KUBERNETES)/helm ## run the Helm chart under Kuberne
 	rm -rf bin/chart && mkdir bin/chart
 	$(GO) run -C tools/package . -root ../.. -out ../../bin/chart/image -image-of $(CURDIR)/bin/goddard
 	$(GO) run -C tools/package . -root ../.. -out ../../bin/chart/release-image -image-of $(abspath $(or $(CHART_OLD),bin/goddard))
-	git archive $(CHART_BUILD):deploy/helm | tar -x -C bin/chart
+	git archive $(RELEASE_BUILD):deploy/helm | tar -x -C bin/chart
 	E2E_KUBERNETES=$(KUBERNETES) E2E_IMAGE=$(CURDIR)/bin/chart/image E2E_RELEASE_IMAGE=$(CURDIR)/bin/chart/release-image \
 		E2E_RELEASE_CHART=$(CURDIR)/bin/chart/goddard $(GO) test -tags testall -count=1 -parallel 3 -timeout 20m -v ./test/kubernetes
 

@@ -168,7 +168,7 @@ func (a *Admin) MessagesByKey(ctx context.Context, topic, key string) ([]*Receiv
 // received converts a message that a query has found into the form that the application gets. It decompresses the body
 // and removes the namespace from the topic name.
 func (a *Admin) received(s *messageadmin.Stored) (*Received, error) {
-	m, err := readRecord(&s.Record, string(s.Topic), s.Broker).unpacked(a.cfg.maxBody)
+	m, err := copyMessage(s.Record, string(s.Topic), s.Broker).unpacked(a.cfg.maxBody)
 	if err != nil {
 		return nil, err
 	}

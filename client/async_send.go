@@ -172,7 +172,6 @@ func (p *Producer) sendUnbatched(c asyncCall, m *Message) *Error {
 	o := &a.out
 	p.cfg.prepare(o, topic, &e, properties, now)
 	o.keys = append(o.keys[:0], m.Keys...)
-	o.async = c.async()
 	r, ok := p.s.routes.Cached(o.topic)
 	// SendAsync must not block here, so use a separate goroutine if choosing the queue may block. It may block in a
 	// request for the topic's route, or in the application's SelectQueue function.
@@ -214,13 +213,13 @@ func (a *asyncSend) chooseQueue(m *Message, now time.Time) time.Time {
 			o.home = p.homeFor(r, o)
 			a.queue = p.homeQueue(r, o.home)
 		}
-		return p.dedupTryDeadline(a.deadline, p.cfg.retriesOf(o))
+		return p.dedupTryDeadline(a.deadline, p.cfg.retries)
 	case m.ShardingKey != "":
 		return a.deadline
 	}
 	a.turn = p.rotation.unusedTurn(r.Topic, len(r.Write))
 	a.queue = p.pickAt(a.turn, r, nil)
-	return p.tryDeadline(now, a.deadline, r, nil, a.queue.Broker, p.cfg.retriesOf(o))
+	return p.tryDeadline(now, a.deadline, r, nil, a.queue.Broker, p.cfg.retries)
 }
 
 // begin starts the first attempt to send the message, without blocking. It returns false if the attempt cannot start at
@@ -290,7 +289,7 @@ func (a *asyncSend) answered(resp *remoting.Command, err error) {
 func (a *asyncSend) setResult(resp *remoting.Command, h *protocol.SendResponse, now time.Time) bool {
 	p := a.p
 	var err error
-	if a.result, err = storedResult(&a.out, p.cfg.cluster.shortQueue(a.queue), protocol.Success, h); err != nil {
+	if a.result, err = storedResult(&a.out, p.cfg.cluster.shortQueue(a.queue), h); err != nil {
 		return false
 	}
 	took := now.Sub(a.trip.begin)

@@ -87,11 +87,12 @@ func (p *Producer) sendBatch(ctx context.Context, batch []*Message) ([]SendResul
 	}
 	results := make([]SendResult, len(batch))
 	if len(parts) == 1 {
-		return results, asError(p.sendPart(ctx, deadline, parts[0], batch, results))
+		_, failed := p.sendPart(ctx, deadline, parts[0], batch, results)
+		return results, asError(failed)
 	}
 	errs := make([]*Error, len(parts))
 	parallel.Each(maxParallelCalls, parts, func(i int, part batchPart) {
-		errs[i] = p.sendPart(ctx, deadline, part, batch, results)
+		_, errs[i] = p.sendPart(ctx, deadline, part, batch, results)
 	})
 	return results, joinBatchErrors(errs)
 }
@@ -186,48 +187,38 @@ func (p *Producer) keyOf(ctx context.Context, deadline time.Time, m *Message) (b
 //
 // The messages may need several requests. sendPart stops at the first request that fails, so that later messages do not
 // overtake the failed ones. ErrNotDurable does not stop it, because those messages are stored.
-func (p *Producer) sendPart(ctx context.Context, deadline time.Time, part batchPart, batch []*Message, results []SendResult) *Error {
+// weak lists their indexes.
+func (p *Producer) sendPart(
+	ctx context.Context, deadline time.Time, part batchPart, batch []*Message, results []SendResult,
+) (weak []int, _ *Error) {
 	r, failed := p.route(ctx, deadline, p.cfg.cluster.fullName(part.topic))
 	if failed != nil {
-		return failed
+		return nil, failed
 	}
 	var notDurable *Error
 	for _, part := range p.splitByHome(r, part, batch) {
-		if failed := p.sendRequests(ctx, deadline, part, batch, results); failed != nil && failed.Result == nil {
-			return failed
-		} else if failed != nil {
-			notDurable = failed
+		for left := part.messages; len(left) > 0; {
+			o, n, err := p.cfg.nextRequest(part, batch, left)
+			if err != nil {
+				return weak, invalid("send batch", err)
+			}
+			o.home = part.home
+			res, failed := p.send(ctx, deadline, o, part.queue)
+			o.release()
+			if failed != nil && failed.Result == nil {
+				return weak, failed
+			}
+			setResults(results, left[:n], res)
+			setPlaces(results, left[:n], o.places)
+			if failed != nil {
+				failed.Result = &results[left[0]]
+				notDurable = failed
+				weak = append(weak, left[:n]...)
+			}
+			left = left[n:]
 		}
 	}
-	return notDurable
-}
-
-// sendRequests sends the messages that part lists, in one request if they fit into MaxMessageBytes, and otherwise in
-// several consecutive requests. It stores the result for batch[i] in results[i].
-//
-// It stops at the first request that fails. ErrNotDurable does not stop it, because those messages are stored.
-func (p *Producer) sendRequests(ctx context.Context, deadline time.Time, part batchPart, batch []*Message, results []SendResult) *Error {
-	var notDurable *Error
-	for left := part.messages; len(left) > 0; {
-		o, n, err := p.cfg.nextRequest(part, batch, left)
-		if err != nil {
-			return invalid("send batch", err)
-		}
-		o.home = part.home
-		res, failed := p.send(ctx, deadline, o, part.queue)
-		o.release()
-		if failed != nil && failed.Result == nil {
-			return failed
-		}
-		setResults(results, left[:n], res)
-		setPlaces(results, left[:n], o.places)
-		if failed != nil {
-			failed.Result = &results[left[0]]
-			notDurable = failed
-		}
-		left = left[n:]
-	}
-	return notDurable
+	return weak, notDurable
 }
 
 // nextRequest returns the request for the first of the remaining messages of a part, and how many it contains.
@@ -344,7 +335,7 @@ func (c *producerConfig) checkBatched(m *Message) error {
 		return err
 	}
 	switch {
-	case !m.delivery().Immediate():
+	case !m.Delivery.Immediate():
 		return errors.New("delayed messages cannot be sent in a batch")
 	case protocol.IsRetryTopic(m.Topic):
 		return errors.New("messages to a retry topic cannot be sent in a batch")

@@ -148,7 +148,7 @@ func (r brokerRequests) consumeDirectly(x *remoting.Exchange) (*remoting.Command
 	if _, err := message.DecodeRecord(x.Request.Body, &record, false); err != nil {
 		return nil, fmt.Errorf("decode message: %w", err)
 	}
-	m := readRecord(&record, string(record.Topic), h.BrokerName)
+	m := copyMessage(record, string(record.Topic), h.BrokerName)
 	restoreTopic(m)
 	begin := time.Now()
 	result := protocol.ConsumeDirectlyResult{AutoCommit: true, Order: r.c.cfg.orderly, ConsumeResult: protocol.ConsumedOK}

@@ -89,7 +89,6 @@ type producerConfig struct {
 	sendTimeout     time.Duration
 	tryTimeout      time.Duration // if 0, an attempt may use all that is left of sendTimeout
 	retries         int
-	asyncRetries    *int // retries of SendAsync; if nil, SendAsync retries as often as Send
 	retryNotDurable bool
 	compressOver    int
 	compression     Compression
@@ -134,7 +133,7 @@ func (c *producerConfig) validate() error {
 		positive("SendTimeout", c.sendTimeout),
 		notNegative("TryTimeout", c.tryTimeout),
 		notNegative("Linger", c.linger),
-		between("SendRetries", c.retries, 0, 1000), c.checkAsyncRetries(),
+		between("SendRetries", c.retries, 0, 1000),
 		between("MaxMessageBytes", c.maxBytes, 1, 1<<30),
 		between("NewTopicQueues", c.templateQueues, 1, 1<<15),
 		between("MaxInFlight", c.inFlight, 1, 1<<20),

@@ -92,7 +92,7 @@ func (p *Producer) sendDeduplicated(ctx context.Context, deadline time.Time, o *
 	}
 	var last *Error
 	maybeStored, attempts := false, 0
-	for retries := p.cfg.retriesOf(o); ; r = p.recentRoute(ctx, deadline, r) {
+	for retries := p.cfg.retries; ; r = p.recentRoute(ctx, deadline, r) {
 		if home != "" {
 			q = o.nextQueue(func() Queue { return p.homeQueue(r, home) })
 		}

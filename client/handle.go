@@ -221,7 +221,6 @@ func (c *Consumer) retry(q *groupQueue, t *task) {
 func (t *task) failedOnce() {
 	m := *t.m
 	m.Attempt++
-	m.Attempts++
 	t.m = &m
 }
 

@@ -21,7 +21,7 @@ var ErrUnreadable = errors.New("message body cannot be decompressed")
 // readRecords decodes the messages in the body of a response, as readBlocks does. The messages are copies, so the
 // caller may reuse the buffer.
 func readRecords(body []byte, broker string, maxBatchBytes int) ([]*Received, error) {
-	return readBlocks(copyBlocks(body), new(propertyReader), broker, maxBatchBytes)
+	return readBlocks(copyBlocks(body), broker, maxBatchBytes)
 }
 
 // readBlocks decodes the messages in some blocks, which must not be changed afterwards. At the first record that cannot
@@ -29,7 +29,7 @@ func readRecords(body []byte, broker string, maxBatchBytes int) ([]*Received, er
 //
 // Compressed bodies stay compressed until the method Received.unpacked is called, except in a record that holds a whole
 // batch. maxBatchBytes limits the decompressed size of such a record.
-func readBlocks(blocks []recordBlock, properties *propertyReader, broker string, maxBatchBytes int) ([]*Received, error) {
+func readBlocks(blocks []recordBlock, broker string, maxBatchBytes int) ([]*Received, error) {
 	records := 0
 	for _, block := range blocks {
 		records += block.records
@@ -53,32 +53,27 @@ func readBlocks(blocks []recordBlock, properties *propertyReader, broker string,
 			}
 			if r.SysFlag&message.FlagInnerBatch != 0 && r.SysFlag&message.FlagNeedUnwrap != 0 {
 				// This record holds a whole batch. It must be decompressed now, to separate its messages.
-				messages = append(messages, readInnerBatch(&r, properties, topic, broker, maxBatchBytes)...)
+				messages = append(messages, readInnerBatch(&r, topic, broker, maxBatchBytes)...)
 				continue
 			}
-			shared[i].setRecord(&r, properties, topic, broker)
+			shared[i].setRecord(&r, topic, broker)
 			messages = append(messages, &shared[i])
 		}
 	}
 	return messages, nil
 }
 
-// readRecord returns a copy of the message in r.
-func readRecord(r *message.Record, topic, broker string) *Received {
-	return copyMessage(*r, new(propertyReader), topic, broker)
-}
-
 // copyMessage returns the message in r, which shares no memory with r.
-func copyMessage(r message.Record, properties *propertyReader, topic, broker string) *Received {
+func copyMessage(r message.Record, topic, broker string) *Received {
 	both := slices.Concat(r.Body, r.Properties)
 	r.Body, r.Properties = both[:len(r.Body)], both[len(r.Body):]
 	m := new(Received)
-	m.setRecord(&r, properties, topic, broker)
+	m.setRecord(&r, topic, broker)
 	return m
 }
 
 // setRecord fills an empty message from r. The message points into r.Body and r.Properties afterwards.
-func (m *Received) setRecord(r *message.Record, properties *propertyReader, topic, broker string) {
+func (m *Received) setRecord(r *message.Record, topic, broker string) {
 	m.Topic = topic
 	m.Flag = r.Flag
 	m.Queue = Queue{Topic: topic, Broker: broker, ID: int(r.QueueID)}
@@ -96,7 +91,7 @@ func (m *Received) setRecord(r *message.Record, properties *propertyReader, topi
 		// messages, which follow in the same memory.
 		m.Body = slices.Clip(r.Body)
 	}
-	properties.read(m, unsafe.String(unsafe.SliceData(r.Properties), len(r.Properties)))
+	m.setProperties(unsafe.String(unsafe.SliceData(r.Properties), len(r.Properties)))
 	if m.ID == "" {
 		m.ID = m.OffsetID()
 	}
@@ -142,7 +137,7 @@ func (m *Received) unpacked(maxBytes int) (*Received, error) {
 // ErrUnreadable for it.
 //
 // The batch may be large, so each message gets its own memory.
-func readInnerBatch(r *message.Record, properties *propertyReader, topic, broker string, limit int) []*Received {
+func readInnerBatch(r *message.Record, topic, broker string, limit int) []*Received {
 	var messages []*Received
 	body, err := message.Decompress(r.Body, r.SysFlag, limit)
 	if err == nil {
@@ -153,7 +148,7 @@ func readInnerBatch(r *message.Record, properties *propertyReader, topic, broker
 			item.Flag = it.Flag
 			item.Body = it.Body
 			item.Properties = it.Properties
-			messages = append(messages, copyMessage(item, properties, topic, broker))
+			messages = append(messages, copyMessage(item, topic, broker))
 			return nil
 		})
 	}
@@ -161,7 +156,7 @@ func readInnerBatch(r *message.Record, properties *propertyReader, topic, broker
 		whole := *r
 		whole.SysFlag |= message.FlagCompressed // The body goes into m.packed.
 		whole.QueueOffset += int64(len(messages))
-		m := copyMessage(whole, properties, topic, broker)
+		m := copyMessage(whole, topic, broker)
 		m.packed.sysFlag = r.SysFlag
 		m.packed.err = fmt.Errorf("decode batch: %w", err)
 		messages = append(messages, m)

@@ -32,7 +32,7 @@ func TestConsumerRefusesIDThatIsNotUTF8(t *testing.T) {
 func TestChangedBodyLeavesPropertiesAlone(t *testing.T) {
 	t.Parallel()
 	for _, want := range []string{"KEYS\x01k", ""} {
-		m := readRecord(&message.Record{Body: []byte("body"), Properties: []byte(want)}, "T", "b")
+		m := copyMessage(message.Record{Body: []byte("body"), Properties: []byte(want)}, "T", "b")
 		body, properties := m.Body, m.properties
 		clear(body[:cap(body)])
 		if body = append(body, "more"...); properties != want || len(body) != 8 {

@@ -242,7 +242,7 @@ func (b *openBatch) sendOrHalve(p *Producer, deadline time.Time, indexes []int) 
 	if len(indexes) == len(b.messages) {
 		part.encoded = &b.encoded
 	}
-	err := p.sendPart(context.Background(), deadline, part, b.messages, b.results)
+	weak, err := p.sendPart(context.Background(), deadline, part, b.messages, b.results)
 	if err == nil {
 		return
 	}
@@ -255,7 +255,7 @@ func (b *openBatch) sendOrHalve(p *Producer, deadline time.Time, indexes []int) 
 	var again []int
 	for _, i := range indexes {
 		switch res := &b.results[i]; {
-		case res.Stored() && res.Status == Stored:
+		case res.Stored() && !slices.Contains(weak, i):
 			// One batch can take several requests, and some of them can succeed while another fails. This message was
 			// in a request that succeeded, so do not report the batch's error for it.
 

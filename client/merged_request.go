@@ -145,7 +145,6 @@ func (r *mergedRequest) detach(s *mergedSend) *asyncSend {
 	a.attemptDeadline = s.deadline()
 	a.refs.Store(1)
 	a.p.cfg.prepare(&a.out, first.out.topic, &s.content, r.propertiesOf(s), s.begin)
-	a.out.async = s.call.async()
 	if s.selected {
 		a.selected = a.queue
 	} else if a.route.Dedup {

@@ -120,7 +120,7 @@ func TestMessagesOfABurstKeepTheirOwnContent(t *testing.T) {
 func TestMessagesOfABurstKeepTheirOwnTimeLimits(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		s := newScripted(t, "a", "b")
-		p := mergingProducer(t, s, SendTimeout(10*time.Second), TryTimeout(time.Second), AsyncSendRetries(0))
+		p := mergingProducer(t, s, SendTimeout(10*time.Second), TryTimeout(time.Second), SendRetries(0))
 		s.all(protocol.SendMessages, silence)
 		var wait sync.WaitGroup
 		Burst(t, p, func() {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -51,15 +50,6 @@ type Message struct {
 	// A topic without compaction refuses a tombstone that is sent alone. If the tombstone is part of a batch, that
 	// topic stores it as an empty message.
 	Tombstone bool
-
-	// DelayLevel delays the message by one of the broker's delay levels.
-	//
-	// Deprecated: set Delivery to [Level].
-	DelayLevel int
-	// DeliverAt is the time at which the message is delivered.
-	//
-	// Deprecated: set Delivery to [At].
-	DeliverAt time.Time
 }
 
 // clone returns a copy of m that shares only the body with it.

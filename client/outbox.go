@@ -37,7 +37,6 @@ type burst struct {
 	request *mergedRequest // nil if there is no burst
 	queueID int32
 	timeout time.Duration // the length of the first attempt
-	retries int           // the number of retries, on which the timeout depends
 	turn    uint32        // the turn of round robin that has chosen the queue
 	extra   int           // the number of messages after the first
 }
@@ -63,7 +62,6 @@ func (b *outbox) add(a *asyncSend) {
 			request: r,
 			queueID: int32(a.queue.ID),
 			timeout: a.attemptDeadline.Sub(a.trip.begin),
-			retries: a.p.cfg.retriesOf(&a.out),
 			turn:    a.turn,
 		}
 	}
@@ -77,7 +75,7 @@ func (b *outbox) add(a *asyncSend) {
 // extendBurst adds a message that has no queue yet to the current burst, if it fits. It reports whether it did.
 func (b *outbox) extendBurst(s *mergedSend, properties []byte, size int, noWait bool) bool {
 	r := b.burst.request
-	if r == nil || !r.accepts(size, noWait) || r.first.p.cfg.retriesFor(s.call.async()) != b.burst.retries {
+	if r == nil || !r.accepts(size, noWait) {
 		b.endBurst()
 		return false
 	}

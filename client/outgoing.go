@@ -29,7 +29,6 @@ type outgoing struct {
 	// memory holds the buffers in which a batch of messages is encoded. After the send, outgoing.release returns them
 	// to a pool, so that later batches can reuse them.
 	memory *batchMemory
-	async  bool // whether SendAsync sends the message
 	// firstAttempt is nil unless SendAsync has left its first attempt unfinished: the request has failed, or it was not
 	// sent, for example because no connection was open. SendAsync must not block, so another goroutine continues that
 	// attempt in Producer.sendOnce, which then clears this field.
@@ -101,9 +100,8 @@ func (c *producerConfig) checkMessage(m *Message) error {
 		return illegal(m, "the body is empty: RocketMQ does not store empty messages")
 	case len(m.Body) > c.maxBytes:
 		return illegal(m, "the body has %d bytes: at most %d are allowed", len(m.Body), c.maxBytes)
-	}
-	if err := m.checkDelivery(); err != nil {
-		return err
+	case m.Delivery.level < 0:
+		return fmt.Errorf("delay level %d is below zero", m.Delivery.level)
 	}
 	if err := checkProperties(m); err != nil {
 		return err

@@ -134,7 +134,7 @@ func (c *SimpleConsumer) readPopped(resp *remoting.Command, broker string, visib
 			return nil, err
 		}
 		if popped.Redeliveries > 0 {
-			m.Attempt, m.Attempts = int(popped.Redeliveries)+1, int(popped.Redeliveries)
+			m.Attempt = int(popped.Redeliveries) + 1
 		}
 		m.Topic, m.Queue.Topic = c.topic, popped.Handle.StoredTopic(c.group, c.topic)
 		m.lease = &lease{group: c.group, topic: c.topic, handle: popped.Handle, visibleAt: visibleAt}

@@ -371,7 +371,7 @@ func (p *Producer) sendToQueue(
 	known = known || slices.Contains(recent, q.wire())
 	for {
 		res, err := p.sendOnce(ctx, deadline, o, r, q)
-		if err == nil || !err.unreachable() || !known || p.cfg.retriesOf(o) == 0 || !waitForMaster(ctx, deadline) {
+		if err == nil || !err.unreachable() || !known || p.cfg.retries == 0 || !waitForMaster(ctx, deadline) {
 			return res, err
 		}
 		r = p.recentRoute(ctx, deadline, r)
@@ -390,7 +390,7 @@ func (p *Producer) sendWithRetries(
 	var tried []string // names of the brokers at which an attempt has failed
 	var notDurable, last *Error
 	maybeStored := false
-	retries := p.cfg.retriesOf(o)
+	retries := p.cfg.retries
 	for {
 		q := o.nextQueue(func() Queue { return p.pick(r, tried) })
 		res, err := p.sendOnce(ctx, p.tryDeadline(time.Now(), deadline, r, tried, q.Broker, retries), o, r, q)
@@ -417,7 +417,7 @@ func (p *Producer) sendWithRetries(
 		} else if !err.retryable() || (err.MaybeStored && (o.half || notDurable != nil)) {
 			break
 		}
-		unreachable := err.unreachable() && p.cfg.retriesOf(o) > 0 &&
+		unreachable := err.unreachable() && p.cfg.retries > 0 &&
 			(err.Code != CodeGoAway || !hasOther(r, nil, q.Broker))
 		if (retries == 0 && !unreachable) || ctx.Err() != nil || !time.Now().Before(deadline) {
 			break

@@ -83,7 +83,7 @@ func appendProperties[ID string | []byte](dst []byte, m *Message, id ID) []byte 
 	if m.ShardingKey != "" {
 		dst = message.AppendProperty(dst, message.PropShardingKey, m.ShardingKey)
 	}
-	if name, value := m.delivery().property(); name != "" {
+	if name, value := m.Delivery.property(); name != "" {
 		dst = message.AppendProperty(dst, name, value)
 	}
 	if m.Resend {

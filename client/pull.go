@@ -73,8 +73,6 @@ type pullRequest struct {
 	// brokerID selects the master or the slave to pull from. Each pull response suggests the broker for the next
 	// pull.
 	brokerID int64
-	// properties remembers from pull to pull what the properties of the queue's messages look like.
-	properties propertyReader
 }
 
 // pullResult is the response to a pull.
@@ -134,7 +132,7 @@ func (s *session) pull(ctx context.Context, cfg *pullConfig, r *pullRequest) (*p
 	if len(resp.Body) > 0 { // finishTrip has sent the request itself.
 		blocks = copyBlocks(resp.Body)
 	}
-	messages, err := readBlocks(blocks, &r.properties, r.queue.Broker, cfg.maxBody)
+	messages, err := readBlocks(blocks, r.queue.Broker, cfg.maxBody)
 	if err != nil {
 		s.cfg.logger.Error("pulled messages are damaged and skipped", "topic", r.queue.Topic,
 			"broker", r.queue.Broker, "queue", r.queue.ID, "offset", r.offset, "next", a.next, "err", err)

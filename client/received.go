@@ -53,27 +53,6 @@ type Received struct {
 	// StoreHost is the address of the broker that stored the message.
 	StoreHost netip.AddrPort
 
-	// Attempts is the number of earlier, failed attempts.
-	//
-	// Deprecated: use Attempt, which is greater by one.
-	Attempts int
-	// System holds the properties whose names are reserved by RocketMQ.
-	//
-	// Deprecated: use [Received.Property].
-	System map[string]string
-	// DelayLevel is the delay level with which the message was sent.
-	//
-	// Deprecated: use [Received.Property] with the name DELAY.
-	DelayLevel int
-	// DeliverAt is the delivery time with which the message was sent.
-	//
-	// Deprecated: use [Received.Property] with the name TIMER_DELIVER_MS.
-	DeliverAt time.Time
-	// NoWait reports whether the message was sent with [Message.NoWait].
-	//
-	// Deprecated: use [Received.Property] with the name WAIT.
-	NoWait bool
-
 	properties     string      // all properties in their wire format, see package message
 	physicalOffset int64       // the position of the message in the broker's commit log
 	namespace      string      // the namespace that was removed from Topic, or ""
@@ -88,25 +67,16 @@ func NewReceived(m *Message) *Received {
 	return r
 }
 
-// setProperties stores the encoded properties of the message, and fills Tag, ID and the deprecated fields. The caller
-// must set r.Attempt first, because the deprecated field Attempts is computed from it.
+// setProperties stores the encoded properties of the message, and fills Tag and ID.
 func (r *Received) setProperties(text string) {
-	r.properties, r.Attempts = text, r.Attempt-1
+	r.properties = text
 	for name, value := range properties(text) {
-		r.setSystem(name, value)
-		r.setField(name, value)
-	}
-}
-
-// setField copies a property into its field of r, if it has one.
-func (r *Received) setField(name, value string) {
-	switch name {
-	case message.PropTags:
-		r.Tag = value
-	case message.PropUniqueKey:
-		r.ID = value
-	default:
-		r.setDeprecated(name, value)
+		switch name {
+		case message.PropTags:
+			r.Tag = value
+		case message.PropUniqueKey:
+			r.ID = value
+		}
 	}
 }
 

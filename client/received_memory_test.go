@@ -111,14 +111,3 @@ func allFreed[T any](pointers []weak.Pointer[T]) bool {
 	}
 	return true
 }
-
-func TestEachMessageOfAPullHasItsOwnSystemMap(t *testing.T) {
-	t.Parallel()
-	_, messages := pulledRun(t, patternFrom+3, 100)
-	for i, m := range messages {
-		if len(m.System) != 2 || m.System["TAGS"] != "A" || m.System["UNIQ_KEY"] != "ID" {
-			t.Errorf("message %d has the system properties %v", i, m.System)
-		}
-		clear(m.System)
-	}
-}

@@ -30,7 +30,6 @@ func DeadLetter(err error) error { return &retryError{delay: -1, err: err} }
 // message again. A negative delay moves the message to the dead-letter queue.
 type retryError struct {
 	delay time.Duration
-	level int // the broker's delay level, from the deprecated RetryError; used only if delay is 0
 	err   error
 }
 
@@ -120,8 +119,6 @@ func retryLevel(err error) int {
 		return 0
 	case retry.delay < 0:
 		return -1
-	case retry.delay == 0:
-		return retry.level
 	}
 	i := sort.Search(len(delays), func(i int) bool { return delays[i] >= retry.delay })
 	return min(i, len(delays)-1) + 1

@@ -33,11 +33,6 @@ type SendResult struct {
 	// topic's deduplication window. The other fields then describe the first message. A duplicate comes from an
 	// automatic retry of the producer, or from an application that sends a message twice.
 	Duplicate bool
-
-	// Status describes how durably the message is stored.
-	//
-	// Deprecated: check whether the error wraps [ErrNotDurable].
-	Status SendStatus
 }
 
 // Stored reports whether a broker has confirmed that it has stored the message. Without a confirmation, the message may
@@ -46,7 +41,9 @@ func (r SendResult) Stored() bool { return r != SendResult{} }
 
 // notDurable reports whether a response code means that the message is stored, but was not flushed to disk or not
 // replicated as the broker's settings require.
-func notDurable(code int32) bool { return statusOf(code) != Stored }
+func notDurable(code int32) bool {
+	return code == protocol.FlushDiskTimeout || code == protocol.FlushSlaveTimeout || code == protocol.SlaveNotAvailable
+}
 
 // sendResult converts the broker's response into the result of sending o to q. For a batch, the result has the offset
 // of the first message and the ids of all messages. [setResults] splits it into one result per message.
@@ -60,7 +57,7 @@ func sendResult(addr string, o *outgoing, q Queue, resp *remoting.Command) (Send
 	}
 	var res SendResult
 	if err == nil {
-		res, err = storedResult(o, q, resp.Code, &h)
+		res, err = storedResult(o, q, &h)
 	}
 	if err != nil {
 		return SendResult{}, &Error{Code: CodeConnect, Op: opQueue(q), Addr: addr, Err: err, MaybeStored: true}
@@ -72,9 +69,9 @@ func sendResult(addr string, o *outgoing, q Queue, resp *remoting.Command) (Send
 	return res, nil
 }
 
-// storedResult builds the SendResult for the message o from the code and the header of the broker's response. The
+// storedResult builds the SendResult for the message o from the header of the broker's response. The
 // broker has stored the message in the queue q. storedResult returns an error if the header is malformed.
-func storedResult(o *outgoing, q Queue, code int32, h *protocol.SendResponse) (SendResult, error) {
+func storedResult(o *outgoing, q Queue, h *protocol.SendResponse) (SendResult, error) {
 	var err error
 	if o.places, err = protocol.ParseSentPlaces(string(h.Duplicates)); err != nil {
 		return SendResult{}, err
@@ -82,7 +79,7 @@ func storedResult(o *outgoing, q Queue, code int32, h *protocol.SendResponse) (S
 	q.ID = int(h.QueueID)
 	res := SendResult{
 		ID: o.id, OffsetID: string(h.MessageID), Queue: q, Offset: h.QueueOffset,
-		RecallHandle: string(h.RecallHandle), Region: h.Region, Status: statusOf(code),
+		RecallHandle: string(h.RecallHandle), Region: h.Region,
 	}
 	if len(o.places) == 1 && !o.header.Batch {
 		res.setPlace(o.places[0])

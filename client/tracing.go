@@ -175,7 +175,7 @@ func (t *tracer) flush(ctx context.Context, events []trace.Event) {
 // as its duration, are left for tracer.messageSent to fill in.
 func sendEvent(m *Message, id string) trace.Event {
 	e := trace.Event{Kind: trace.Pub, Topic: m.Topic, MessageID: id, Tags: m.Tag, Keys: strings.Join(m.Keys, " "), Bytes: int64(len(m.Body)), HasSuccess: true}
-	if !m.delivery().Immediate() {
+	if !m.Delivery.Immediate() {
 		e.Type = trace.Delay
 	}
 	return e

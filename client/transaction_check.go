@@ -152,7 +152,7 @@ func (c *checks) check(x *remoting.Exchange) error {
 	if _, err := message.DecodeRecord(x.Request.Body, &record, false); err != nil {
 		return fmt.Errorf("decode message: %w", err)
 	}
-	m := readRecord(&record, string(record.Topic), "")
+	m := copyMessage(record, string(record.Topic), "")
 	end := protocol.EndTransactionHeader{
 		ProducerGroup: c.cfg.group, TranStateTableOffset: h.TranStateTableOffset, CommitLogOffset: h.CommitLogOffset,
 		FromTransactionCheck: true, MsgID: m.ID, TransactionID: h.TransactionID,

@@ -30,9 +30,7 @@ type ListenConfig struct {
 	Idle time.Duration `rmq:"serverChannelMaxIdleTimeSeconds,s,min=1,restart"` // idle connections are closed after this time
 	// ProxyProtocol contains the IP addresses and CIDR ranges of load balancers that may send PROXY headers. Other connections
 	// that start with a PROXY header are closed.
-	ProxyProtocol []string      `rmq:"proxyProtocolTrustedAddresses,restart,fixed"`
-	GoAway        bool          `rmq:"enableShutdownGracefully"` // see Server.Leave
-	Wait          time.Duration `rmq:"shutdownWaitTimeSeconds,s,min=0,max=3600"`
+	ProxyProtocol []string `rmq:"proxyProtocolTrustedAddresses,restart,fixed"`
 }
 
 // FileConfig contains the paths of files.
@@ -76,7 +74,7 @@ func DefaultConfig() Config {
 		home = "."
 	}
 	return Config{
-		Listen: ListenConfig{Bind: "0.0.0.0", Port: 9876, Idle: 120 * time.Second, Wait: 30 * time.Second},
+		Listen: ListenConfig{Bind: "0.0.0.0", Port: 9876, Idle: 120 * time.Second},
 		Files: FileConfig{
 			KV:        filepath.Join(home, "namesrv", "kvConfig.json"),
 			BlackList: []string{"configBlackList", "configStorePath", "kvConfigPath"},

@@ -182,25 +182,6 @@ func (s *Server) Addr() net.Addr {
 // Config returns the current settings.
 func (s *Server) Config() *config.Live[Config] { return s.config }
 
-// leaveInterval is how often Leave checks whether anybody is connected.
-const leaveInterval = 20 * time.Millisecond
-
-// Leave is called before Shutdown. If enableShutdownGracefully is set, the name server answers with GO_AWAY from then
-// on, to every peer that supports this code. Leave then returns when nobody is connected, or when
-// shutdownWaitTimeSeconds have passed. The setting is deprecated for name servers, because clients and brokers use
-// another name server as soon as they are disconnected.
-func (s *Server) Leave() {
-	c := s.config.Load().Listen
-	if !c.GoAway {
-		return
-	}
-	s.log.Info("asking clients and brokers to switch to other name servers", "max_wait", c.Wait)
-	s.router.GoAway()
-	for end := time.Now().Add(c.Wait); time.Now().Before(end) && s.server.Conns() > 0; {
-		time.Sleep(min(leaveInterval, time.Until(end)))
-	}
-}
-
 // Shutdown stops accepting connections, waits for running requests until ctx is canceled, and closes all connections.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.masterCheck.stopping.Store(true)

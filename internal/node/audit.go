@@ -31,9 +31,9 @@ func (n *node) openAudit() {
 	n.audit.Now = n.now
 	n.registry.MustRegister(n.audit)
 	n.stopFuncs = append(n.stopFuncs, n.audit.Close)
-	n.cfg.TLS.Refused = func(addr string, reason error, logOnly bool) {
+	n.cfg.TLS.Refused = func(addr string, reason error) {
 		host, _, _ := net.SplitHostPort(addr)
-		n.audit.Add(refusalEntry(audit.Entry{Address: host, Action: "connect", Via: audit.ViaTLS}, reason.Error(), logOnly))
+		n.audit.Add(refusalEntry(audit.Entry{Address: host, Action: "connect", Via: audit.ViaTLS}, reason.Error(), false))
 	}
 }
 

@@ -56,7 +56,13 @@ func (n *node) startNameServer(context.Context) (err error) {
 	if n.controller != nil {
 		s.SetMasters(n.controller.Masters)
 	}
-	n.start(RoleNameServer, s, n.ports.nameServer)
+	n.start(RoleNameServer, nameServerRole{s}, n.ports.nameServer)
 	n.health.set(RoleNameServer)
 	return nil
 }
+
+// nameServerRole is the name server as a role. It has no work to pass on, because clients switch to another name server
+// as soon as they are disconnected.
+type nameServerRole struct{ *nameserver.Server }
+
+func (nameServerRole) Leave() {}

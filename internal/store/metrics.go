@@ -49,18 +49,6 @@ var metrics = []struct {
 		oldestAge,
 	},
 	{
-		desc("rocketmq_storage_message_reserve_time",
-			"Deprecated: use rocketmq_storage_message_reserve_time_milliseconds."),
-		prometheus.GaugeValue,
-		oldestAge,
-	},
-	{
-		desc("rocketmq_storage_size",
-			"Deprecated: use goddard_store_log_bytes."),
-		prometheus.GaugeValue,
-		func(i *Info) float64 { return float64(i.LogMax - i.LogMin) },
-	},
-	{
 		desc("goddard_store_index_behind_bytes",
 			"Bytes of the commit log that are not in the key index yet."),
 		prometheus.GaugeValue,

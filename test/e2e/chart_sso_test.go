@@ -67,10 +67,9 @@ func TestChartRefusesHalfOfSingleSignOn(t *testing.T) {
 	t.Parallel()
 	const client = "issuer: 'https://login.test', clientID: mq, consoleURL: 'https://mq.test', secretName: s"
 	for values, want := range map[string]string{
-		"oidc: {admins: [ops]}":                                        "needs oidc.issuer",
-		"oidc: {clientSecret: text}":                                   "clientSecret",
-		"oidc: {" + client + "}":                                       "needs oidc.admins",
-		"{image: {tag: 1.0.0}, oidc: {admins: [ops], " + client + "}}": "version 1.1",
+		"oidc: {admins: [ops]}":      "needs oidc.issuer",
+		"oidc: {clientSecret: text}": "clientSecret",
+		"oidc: {" + client + "}":     "needs oidc.admins",
 	} {
 		if _, err := renderChart(t, values); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", values, err, want)

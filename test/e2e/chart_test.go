@@ -255,7 +255,6 @@ func TestChartGivesServingzToTheServicesOfClients(t *testing.T) {
 		"listener: {enabled: true}": {"/servingz", ""},
 		"kafka: {enabled: true}":    {"/servingz", ""},
 		"{listener: {enabled: true}, stopGuard: {enabled: false}}": {"/servingz", "/readyz"},
-		"{listener: {enabled: true}, image: {tag: 1.0.0}}":         {"/readyz", ""},
 		"listener: {enabled: true, healthPath: /readyz}":           {"/readyz", ""},
 
 		"ingress: {enabled: true, hosts: [{host: mq.test}]}":                   {"/servingz", ""},

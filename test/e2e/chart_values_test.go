@@ -82,7 +82,6 @@ func TestChartGivesPodsTimeToStop(t *testing.T) {
 		"stopGuard: null":                  {true, 86490},
 		"stopGuard: {maxWaitSeconds: 600}": {true, 690},
 		"stopGuard: {enabled: false}":      {false, 90},
-		"image: {tag: 1.0.0}":              {false, 90},
 		"{replicas: 1, config: {drainTimeSeconds: 100}}":          {false, 159},
 		"{replicas: 1, config: {shutdownWaitTimeSeconds: '100'}}": {false, 160},
 

@@ -117,20 +117,12 @@ func TestUpgradeFromTheLastRelease(t *testing.T) {
 	load := r.startLoad("billing")
 
 	r.step("upgrade chart and image")
-	const advice = "run helm upgrade once more"
-	if notes := r.mustUpgrade("image.tag=" + newTag); !strings.Contains(notes, advice) {
-		t.Errorf("the notes lack %q:\n%s", advice, notes)
-	}
-	r.awaitRollout()
-	load.check()
-
-	r.step("upgrade once more")
 	if notes := r.mustUpgrade("image.tag=" + newTag); strings.Contains(notes, "WARNING") {
-		t.Errorf("the notes still have a warning:\n%s", notes)
+		t.Errorf("the notes have a warning:\n%s", notes)
 	}
 	r.awaitRollout()
 	if r.pod("mq-0").Spec.Containers[0].StartupProbe != nil {
-		t.Error("the pods still have the startup probe")
+		t.Error("the pods have a startup probe")
 	}
 	load.check()
 	r.step("done")

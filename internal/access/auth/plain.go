@@ -70,8 +70,6 @@ func ParsePlain(name string, text []byte) (Plain, error) {
 				"; accounts, their permissions and globalWhiteRemoteAddresses are lists, and no key may occur twice"
 		} else if strings.Contains(why, "anchor") {
 			why = quoted.ReplaceAllString(why, "") + "; a value that begins with * needs quotes"
-		} else {
-			why += syntaxHint(text)
 		}
 		return Plain{}, fmt.Errorf("%s is not a valid ACL file: %s", name, config.Excerpt(strings.TrimPrefix(why, "yaml: ")))
 	}
@@ -91,23 +89,6 @@ func ParsePlain(name string, text []byte) (Plain, error) {
 		}
 	}
 	return r.Plain, r.err
-}
-
-// syntaxHint returns the likely cause of a syntax error, for the causes that the library does not name and an editor does not show.
-func syntaxHint(text []byte) string {
-	for i, line := range strings.Split(string(text), "\n") {
-		content := strings.TrimLeft(line, " \t")
-		switch {
-		case content == "" || content[0] == '#':
-		case strings.HasPrefix(content, "```"):
-			return fmt.Sprintf("; line %d is a Markdown fence: remove it", i+1)
-		case strings.Contains(line[:len(line)-len(content)], "\t"):
-			return fmt.Sprintf("; line %d is indented with a tab: use spaces", i+1)
-		case hasOddSpace(line):
-			return fmt.Sprintf("; line %d has a no-break or other special space: use a normal one", i+1)
-		}
-	}
-	return ""
 }
 
 // hasOddSpace reports whether a text has a character that looks like a space or like nothing, as after a copy from a web page.

@@ -70,9 +70,9 @@ func TestPlainFaults(t *testing.T) {
 		"accounts:\n- secretKey: hidden":                      "has no accessKey",
 		"accounts:\n- accessKey: a\n  secretKey: *hidden":     "needs quotes",
 		"accounts:\n- hidden":                                 "line 2",
-		"```yaml\n" + account + "```":                         "line 1 is a Markdown fence",
-		"accounts:\n\t- accessKey: a":                         "line 2 is indented with a tab",
-		"accounts:\n- accessKey:\u00a0a\n  secretKey: hidden": "line 2 has a no-break",
+		"```yaml\n" + account + "```":                         "cannot start any token",
+		"accounts:\n\t- accessKey: a":                         "line 2: found character that cannot start any token",
+		"accounts:\n- accessKey:\u00a0a\n  secretKey: hidden": "line 3: mapping values are not allowed",
 		"acounts: []":                                         "not an ACL file",
 	} {
 		if _, err := ParsePlain("f", []byte(text)); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hidden") {

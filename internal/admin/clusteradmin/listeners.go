@@ -34,11 +34,7 @@ func SetListener(ctx context.Context, a *admin.Conn, server, name, advertised st
 
 // ResetListener is like SetListener, but restores the advertised address from the configuration of each server.
 func ResetListener(ctx context.Context, a *admin.Conn, server, name string) ([]Listener, error) {
-	changed, err := changeListener(ctx, a, server, &protocol.SetListenerHeader{Name: name, Reset: true})
-	if admin.IsCode(err, protocol.InvalidParameter) { // version 1.0 takes the request for a change to an empty address
-		err = fmt.Errorf("a server of version 1.0 cannot reset a listener, but its restart has the same effect: %w", err)
-	}
-	return changed, err
+	return changeListener(ctx, a, server, &protocol.SetListenerHeader{Name: name, Reset: true})
 }
 
 func changeListener(

@@ -81,7 +81,7 @@ func (q *Question) await(ctx context.Context) (*Answer, error) {
 		switch {
 		case q.MaxWait > 0 && time.Since(began) >= q.MaxWait:
 			return answer, err
-		case admin.IsCode(err, protocol.NoPermission), errors.Is(err, errCannotReserve):
+		case admin.IsCode(err, protocol.NoPermission), admin.IsCode(err, protocol.RequestCodeNotSupported):
 			return nil, err
 		case err != nil:
 		case answer.isFinal():
@@ -157,8 +157,6 @@ func (q *Question) askOnce(ctx context.Context) (*Answer, error) {
 	return answer, nil
 }
 
-var errCannotReserve = errors.New("a server of version 1.0 cannot reserve its stop: ask without a reservation")
-
 // announce stores a stage of the stop at the server.
 func (q *Question) announce(ctx context.Context, stage string) error {
 	q.announced = true
@@ -166,11 +164,7 @@ func (q *Question) announce(ctx context.Context, stage string) error {
 		Code:   protocol.ControllerAnnounceStop,
 		Header: header.Of(&protocol.AnnounceStopRequest{Stage: stage}),
 	}
-	_, err := q.Conn.Ask(ctx, q.Server, req)
-	if admin.IsCode(err, protocol.RequestCodeNotSupported) {
-		return errCannotReserve
-	}
-	if err != nil {
+	if _, err := q.Conn.Ask(ctx, q.Server, req); err != nil {
 		return fmt.Errorf("announce the stop of %s: %w", q.Server, err)
 	}
 	q.announced = stage != ""

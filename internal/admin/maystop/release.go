@@ -52,11 +52,7 @@ func Release(ctx context.Context, conn *admin.Conn, server string) (Outcome, err
 			return "", fmt.Errorf("%s does not wait to stop, and has no reservation. "+
 				"--release ends only a reservation, or a wait with --unless-all-stop", server)
 		case report.Stop == protocol.StopWaiting:
-			err := q.announce(ctx, protocol.StopReleased)
-			if admin.IsCode(err, protocol.ControllerInvalidRequest) {
-				return "", fmt.Errorf("%s runs version 1.1, which cannot release a wait: end the waiting process", server)
-			}
-			if err != nil {
+			if err := q.announce(ctx, protocol.StopReleased); err != nil {
 				return "", err
 			}
 		}

@@ -6,7 +6,6 @@
 package messagesearch
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -14,14 +13,9 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
-	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/testcluster"
-	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
-	"github.com/goddard-mq/goddard/internal/transport/remoting"
-	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/match"
-	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 func byFields(fields ...string) Query {
@@ -79,48 +73,6 @@ func TestHints(t *testing.T) {
 			if got := r.hintsInParts(row.query); !strings.Contains(got, row.want) || (row.want == "" && got != "") {
 				t.Errorf("%+v: got %q, want %q", row.query, got, row.want)
 			}
-		}
-	})
-}
-
-// olderRules passes a search on to the broker of a rig. It reports no rules, and finds no text in any body.
-type olderRules struct{ *rig }
-
-func (b olderRules) ServeCommand(x *remoting.Exchange) {
-	req := &remoting.Command{Code: x.Request.Code, Fields: x.Request.Fields, Body: x.Request.Body}
-	answer, err := b.conn.Ask(b.t.Context(), b.Brokers[0].Addr, req)
-	var h protocol.SearchResponse
-	if err != nil || header.Decode(answer.Fields, &h) != nil {
-		b.t.Errorf("no valid response: %v", err)
-		return
-	}
-	h.Rules, h.Seen = 0, 0
-	if strings.Contains(string(req.Body), "body=") {
-		answer.Body = nil
-	}
-	x.ReplyTo().Send(&remoting.Command{Header: header.Of(&h), Body: answer.Body})
-}
-
-func TestBrokerWithOlderRules(t *testing.T) {
-	virtual.Test(t, func(t *testing.T) {
-		r := start(t, testcluster.Config{}, nil)
-		r.send(0, 0, `- "\u5f20" -`)
-		l := testport.Listen(t)
-		server := remoting.NewServer(olderRules{r}, remoting.DefaultConfig())
-		go func() { _ = server.Serve(l) }()
-		defer func() { _ = server.Shutdown(context.Background()) }()
-		s, err := New(Query{Topic: "T", Conditions: match.Conditions{Body: "张"}})
-		r.must(err)
-		c := &scan{
-			search: s,
-			conn:   r.conn,
-			broker: admin.Broker{Name: "broker-a", Addr: l.Addr().String()},
-			spans:  []topicadmin.QueueSpan{{Topic: "T", End: 3}},
-		}
-		result, err := c.step(t.Context())
-		r.must(err)
-		if len(result.matches) != 1 || result.Searched != 3 || result.seen == 0 || len(s.Report().Notes) != 1 {
-			t.Errorf("%+v: %+v", result, s.Report())
 		}
 	})
 }

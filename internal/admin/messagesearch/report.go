@@ -70,17 +70,12 @@ type Note struct {
 	Broker string
 	// MovedTo is the address at which the search continued after a failover. If it is empty, messages were downloaded.
 	MovedTo string
-	// OlderRules is set if the broker knows SEARCH_MESSAGES, but compares bodies by older rules.
-	OlderRules bool
 }
 
 // Text describes the note. The function say formats a sentence, and may translate it.
 func (n Note) Text(say func(format string, args ...any) string) string {
 	if n.MovedTo != "" {
 		return say("The search of broker %s continued at another replica, %s.", n.Broker, n.MovedTo)
-	}
-	if n.OlderRules {
-		return say("Broker %s runs an older version, so its messages were downloaded. That is slower.", n.Broker)
 	}
 	return say("Broker %s cannot search by itself, so its messages were downloaded.", n.Broker) + " " +
 		say("That is slower, and damaged messages are skipped without notice.")

@@ -28,8 +28,6 @@ type scan struct {
 	extent    extent                 // describes the selected queues without the bounds of the query
 	ahead     map[int32]aheadPlace   // has queue IDs as keys
 
-	// olderRules is set if the broker would miss matching bodies. It then applies only the other conditions.
-	olderRules bool
 }
 
 const retryPause = 200 * time.Millisecond

@@ -41,12 +41,6 @@ func (c *scan) step(ctx context.Context) (*stepResult, error) {
 }
 
 func (c *scan) stepAtBroker(ctx context.Context, span topicadmin.QueueSpan) (*stepResult, error) {
-	conditions := c.search.query.Conditions
-	maxMatches := c.search.query.Max
-	if c.olderRules {
-		conditions.Body, conditions.Fields = "", nil
-		maxMatches = 0
-	}
 	ahead, indexes := c.askAhead()
 	resp, err := c.conn.Ask(ctx, span.Broker.Addr, &remoting.Command{
 		Code: protocol.SearchMessages,
@@ -55,10 +49,10 @@ func (c *scan) stepAtBroker(ctx context.Context, span topicadmin.QueueSpan) (*st
 			QueueID:    span.QueueID,
 			Offset:     span.First,
 			End:        span.End,
-			MaxMatches: maxMatches,
+			MaxMatches: c.search.query.Max,
 			Ahead:      ahead,
 		}),
-		Body: conditions.Encode(),
+		Body: c.search.query.Conditions.Encode(),
 	})
 	if err != nil {
 		return nil, err
@@ -66,11 +60,6 @@ func (c *scan) stepAtBroker(ctx context.Context, span topicadmin.QueueSpan) (*st
 	result := new(stepResult)
 	if err := header.Decode(resp.Fields, &result.SearchResponse); err != nil {
 		return nil, fmt.Errorf("read the result of a search: %w", err)
-	}
-	if result.Rules < match.Rules && c.search.matcher.NeedsBody() && !c.olderRules {
-		c.olderRules = true
-		c.search.note(Note{Broker: c.broker.Name, OlderRules: true})
-		return c.stepAtBroker(ctx, span)
 	}
 	if result.ahead, err = parseAhead(result.Ahead, indexes); err != nil {
 		return nil, err
@@ -102,7 +91,7 @@ func (c *scan) stepAtBroker(ctx context.Context, span topicadmin.QueueSpan) (*st
 // downloadBytes ends a step that downloads messages.
 const downloadBytes = 1 << 20
 
-// stepByDownload pulls messages and compares them in this process. It is for brokers of RocketMQ and of Goddard 1.0.
+// stepByDownload pulls messages and compares them in this process. It is for brokers of RocketMQ.
 func (c *scan) stepByDownload(ctx context.Context, span topicadmin.QueueSpan) (*stepResult, error) {
 	result := new(stepResult)
 	size := 0

@@ -62,7 +62,6 @@ func appendIDs(dst []byte, host netip.AddrPort, a *store.Appended) []byte {
 // count adds the outcome of an append to the statistics. The append consists of one message or batch, or of several
 // sends with one message each.
 func (h *Sender) count(topic string, queueID int32, t stats.MessageType, sends int, a *store.Appended) {
-	h.d.Stats.Sent(a.Status, sends)
 	if !a.Status.Stored() {
 		return
 	}

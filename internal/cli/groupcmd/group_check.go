@@ -84,17 +84,7 @@ offsets, and only the first five faults are detected. The exit code is 1 if ther
 				noteIdle(cmd, a, f.Target, group, checks)
 				noteDropped(a, checks)
 			}
-			all := checks
-			if group != "" && f.Output.Value == "json" && err == nil { // the result for one group does not list the others
-				if all, err = groupadmin.CheckGroups(cmd.Context(), a, f.Target, ""); errors.Is(err, protocol.ErrNoRight) {
-					err = nil
-				}
-			}
-			counts := map[string]int{}
-			for broker, c := range all {
-				counts[broker] = len(c.Groups)
-			}
-			return errors.Join(printCheck(cmd, f.Output.Value, group, checks, counts, delays), command.WithRights(f.Explain(err), CheckRights))
+			return errors.Join(printCheck(cmd, f.Output.Value, group, checks, delays), command.WithRights(f.Explain(err), CheckRights))
 		},
 	}
 	f.AddTo(cmd)
@@ -155,7 +145,6 @@ func noteDropped(a *admin.Conn, checks map[string]*protocol.GroupCheck) {
 type brokerCheck struct {
 	Broker string `json:"broker"`
 	*protocol.GroupCheck
-	Count    int            `json:"groups"` // number of groups with members; deprecated: use groupNames
 	Blocking []blockingLine `json:"blockingMessages,omitempty"`
 }
 
@@ -195,7 +184,7 @@ func verdictOf(checks map[string]*protocol.GroupCheck, list []findings.Finding) 
 
 // printCheck prints one line for each cause, or with json one line for each broker. If there are problems, it returns
 // an error with their number.
-func printCheck(cmd *cobra.Command, format, group string, checks map[string]*protocol.GroupCheck, counts map[string]int, delays groupDelays) error {
+func printCheck(cmd *cobra.Command, format, group string, checks map[string]*protocol.GroupCheck, delays groupDelays) error {
 	out := cmd.OutOrStdout()
 	groups := map[string]bool{} // members are connected to all brokers
 	for _, broker := range slices.Sorted(maps.Keys(checks)) {
@@ -207,7 +196,7 @@ func printCheck(cmd *cobra.Command, format, group string, checks map[string]*pro
 			blocking := slices.DeleteFunc(slices.Clone(delays.Blocking), func(b blockingLine) bool { return b.Broker != broker })
 			shown := *c
 			shown.Faults = delays.faultsAt(broker)
-			if err := render.PrintJSON(out, brokerCheck{broker, &shown, counts[broker], blocking}); err != nil {
+			if err := render.PrintJSON(out, brokerCheck{broker, &shown, blocking}); err != nil {
 				return err
 			}
 		}

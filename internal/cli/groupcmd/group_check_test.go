@@ -22,7 +22,7 @@ func TestGroupsOfSeveralBrokersAreCountedOnce(t *testing.T) {
 	err := printCheck(cmd, "", "", map[string]*protocol.GroupCheck{
 		"broker-a": {CheckedAt: 1, Groups: []string{"billing", "orders"}},
 		"broker-b": {CheckedAt: 1, Groups: []string{"billing", "stock"}},
-	}, nil, groupDelays{})
+	}, groupDelays{})
 	if want := "no faults in consumer groups (3 with members)\n"; err != nil || out.String() != want {
 		t.Errorf("got %q and %v, want %q", out.String(), err, want)
 	}

@@ -88,7 +88,7 @@ func (a *accessSettings) switches() (keys []string) {
 	return keys
 }
 
-// accessLayer reads the switches as earlier releases did: every value except false asks for protection. A misspelled true must not open a server.
+// accessLayer reads the switches of access control. Every value except false asks for protection. A misspelled true must not open a server.
 func accessLayer(layer config.Layer) config.Layer {
 	layer.Settings = slices.Clone(layer.Settings)
 	for i := range layer.Settings {
@@ -149,10 +149,6 @@ func (f *serverFlags) checkMisplacedFlags(layer config.Layer) error {
 // setAccess turns access control on if the flag or a setting asks for it.
 func (f *serverFlags) setAccess(s *settings, environ []string) {
 	a := &s.extras.access
-	if f.allowUnsupported {
-		s.warnings = append(s.warnings, "--allow-unsupported is deprecated, because it also switches off access control: use --ignore-setting KEY for each setting that you want ignored")
-		s.node.Notices = append(s.node.Notices, s.loaded.Unsupported()...)
-	}
 	switches := a.switches()
 	if f.auth == "" && len(switches) == 0 {
 		if s.node.AllowLocalAdmin = a.Provider != "" && s.node.Broker != nil; s.node.AllowLocalAdmin {
@@ -164,12 +160,9 @@ func (f *serverFlags) setAccess(s *settings, environ []string) {
 	c := &node.AccessConfig{Stored: f.auth != "" || a.Authentication || a.Authorization}
 	s.node.Access, s.firstKey = c, f.auth != ""
 	c.Guard = auth.Config{
-		LogOnly:         f.auth == authLog || f.auth == "" && f.allowUnsupported,
+		LogOnly:         f.auth == authLog,
 		NoAuthorization: f.auth == "" && slices.Equal(switches, []string{"authenticationEnabled"}),
 		Anonymous:       command.SplitAddrs(a.Anonymous), Unchecked: command.SplitAddrs(a.Unchecked),
-	}
-	if f.auth == "" && f.allowUnsupported {
-		s.node.Notices = append(s.node.Notices, strings.Join(switches, "=true, ")+"=true is not enforced, because of --allow-unsupported")
 	}
 	home := cmp.Or(a.Home, variable(environ, "ROCKETMQ_HOME"), f.homeOfConfig())
 	f.setPlainFiles(s, auth.PlainFilesOf(home))

@@ -50,11 +50,9 @@ func (f *serverFlags) setListeners(s *settings) error {
 	if p.listenPort == "" && p.accessHost == "" || taken[proxyListenerName] {
 		return nil
 	}
-	// Earlier releases ignored both keys, so neither a wrong value nor a port in use may stop the start.
 	c, err := p.listener(s.bindHost(f))
 	if err != nil {
-		s.warnings = append(s.warnings, fmt.Sprintf("%s: the port for classic clients stays closed: %v", p.name, err))
-		return nil
+		return fmt.Errorf("%s: %w", p.name, err)
 	}
 	if p.listenPort == "" {
 		s.warnings = append(s.warnings, p.name+": remotingListenPort has no number, so remotingAccessAddr gets the default port "+proxyListenerPort)

@@ -20,16 +20,11 @@ func (s *settings) tlsTarget() config.Target {
 // completeTLS applies the file in tls.config.file, which overrides the main file, and passes the settings to the node.
 func (f *serverFlags) completeTLS(s *settings) error {
 	if name := s.extras.tls.File; name != "" {
-		err := s.layTLSFile(name)
-		if err != nil && !f.allowUnsupported {
+		if err := s.layTLSFile(name); err != nil {
 			return fmt.Errorf("tls.config.file: %w", err)
 		}
-		if err != nil {
-			s.warnings = append(s.warnings, "ignored: tls.config.file: "+err.Error())
-		}
 	}
-	s.node.TLS = tlsconfig.Config{Settings: s.extras.tls, LogOnly: f.allowUnsupported}
-	s.node.Notices = append(s.node.Notices, s.node.TLS.Unenforced()...)
+	s.node.TLS = tlsconfig.Config{Settings: s.extras.tls}
 	return nil
 }
 

@@ -43,26 +43,9 @@ func newTopicList() *cobra.Command {
 		},
 	}
 	f.AddWithoutBroker(cmd, "text", "json")
-	broker := cmd.Flags().VarPF(ignoredFlag{cmd, "--broker is deprecated and has no effect: name servers list the topics of all brokers"}, "broker", "b", "")
-	broker.Hidden = true
 	cmd.Flags().BoolVar(&all, "all", false, "include retry, dead-letter and system topics")
 	cmd.Flags().BoolVarP(&long, "long", "l", false, "show brokers, queues, permissions, message counts and sizes")
 	return cmd
-}
-
-// ignoredFlag is a flag whose value an earlier release accepted and ignored. Cobra would print its own notice to standard output.
-type ignoredFlag struct {
-	cmd    *cobra.Command
-	notice string
-}
-
-func (ignoredFlag) Type() string { return "string" }
-
-func (ignoredFlag) String() string { return "" }
-
-func (f ignoredFlag) Set(string) error {
-	f.cmd.PrintErrln("goddard:", f.notice)
-	return nil
 }
 
 func listTopics(ctx context.Context, a *admin.Conn, cluster string, all bool) ([]string, error) {

@@ -5,7 +5,6 @@ package sso_test
 
 import (
 	"context"
-	"errors"
 	"testing"
 	"time"
 

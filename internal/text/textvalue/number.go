@@ -13,6 +13,7 @@ import (
 )
 
 // plain returns text with single spaces between its words, and with ASCII in place of the full-width forms of Chinese keyboards.
+// Stored attributes, such as member.expiry, can have these forms.
 func plain(text string) string {
 	const fullWidth = '！' - '!'
 	return strings.Join(strings.Fields(strings.Map(func(r rune) rune {
@@ -28,15 +29,9 @@ func plain(text string) string {
 	}, text)), " ")
 }
 
-// Int parses a whole number that fits into a signed integer of the given bits. Leading zeros do not make it octal. 0x10 and 1_000 are
-// accepted as in Go.
+// Int parses a whole number that fits into a signed integer of the given bits. Leading zeros do not make it octal.
 func Int(text string, bits int) (int64, error) {
-	text = plain(text)
-	base := 10
-	if strings.ContainsAny(text, "xXoObB") || strings.Contains(text, "_") && !strings.HasPrefix(strings.TrimLeft(text, "+-"), "0") {
-		base = 0
-	}
-	n, err := strconv.ParseInt(text, base, bits)
+	n, err := strconv.ParseInt(plain(text), 10, bits)
 	switch {
 	case errors.Is(err, strconv.ErrRange):
 		largest := int64(math.MaxInt64) >> (64 - bits)

@@ -35,7 +35,7 @@ var (
 	unixTime = regexp.MustCompile(`^(?:\d{10}|\d{13}|\d{10}\.\d+)$`)
 	yearLast = regexp.MustCompile(`^\d\d?[-/.]\d\d?[-/.]\d\d`)
 	calendar = regexp.MustCompile(`(?i)^(\d{4})[-/.年](\d\d?)[-/.月](\d\d?)日?` +
-		`(?:(?:[T#]|,? )(\d\d?):(\d\d?)(?::(\d\d?)(?:[.,](\d+)|:(\d{3}))?)?(?: ?([AP]M))? ?(.*))?$`)
+		`(?:(?:[T#]|,? )(\d\d?):(\d\d?)(?::(\d\d?)(?:[.,](\d+)|:(\d{3}))?)? ?(.*))?$`)
 	// compactDate matches yyyyMMdd, also with HHmm, HHmmss or HHmmssSSS. As milliseconds, these are before 1977 or after 2600.
 	compactDate = regexp.MustCompile(`^20\d\d(?:0[1-9]|1[0-2])(?:0[1-9]|[12]\d|3[01])(?:[0-2]\d[0-5]\d(?:[0-5]\d(?:\d{3})?)?)?$`)
 	zoneOffset  = regexp.MustCompile(`(?i)^(?:UTC|GMT)?([-+])(\d\d?)(?::?([0-5]\d))?(?: [A-Z]{3,5})?$`)
@@ -126,17 +126,10 @@ func date(m []string, local *time.Location) (time.Time, error) {
 	if _, m, d := time.Date(year, month, dayOfMonth, 0, 0, 0, 0, time.UTC).Date(); m != month || d != dayOfMonth {
 		return time.Time{}, errors.New("there is no such date: want year, month and day in this order")
 	}
-	half := strings.ToUpper(m[9])
-	if hour > 23 || minute > 59 || second > 59 || half != "" && hour > 12 {
+	if hour > 23 || minute > 59 || second > 59 {
 		return time.Time{}, errors.New("there is no such time of day: want 00:00:00 to 23:59:59")
 	}
-	switch half {
-	case "AM":
-		hour %= 12
-	case "PM":
-		hour = hour%12 + 12
-	}
-	zone, err := parseZone(m[10], local)
+	zone, err := parseZone(m[9], local)
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -153,7 +146,7 @@ func parseZone(text string, local *time.Location) (*time.Location, error) {
 	}
 	m := zoneOffset.FindStringSubmatch(text)
 	if m == nil || atoi(m[2]) > 23 {
-		return nil, errors.New("want Z or an offset such as +08:00 after the time of day; in a URL, + is %2B")
+		return nil, errors.New("want a time of day with 24 hours, and then Z or an offset such as +08:00; in a URL, + is %2B")
 	}
 	seconds := 3600*atoi(m[2]) + 60*atoi(m[3])
 	if m[1] == "-" {

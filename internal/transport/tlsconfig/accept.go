@@ -8,7 +8,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"log/slog"
 )
 
 // ServerConfig returns the configuration of a port for requests or replication, or nil if TLS is disabled.
@@ -90,19 +89,12 @@ func (e *Endpoint) AcceptPlain(addr string) error {
 	return e.refuse(addr, ErrPlain)
 }
 
-// refuse reports the reason for refusing a connection, if there is one, and returns it unless the mode is LogOnly.
+// refuse reports the reason for refusing a connection, if there is one, and returns it.
 func (e *Endpoint) refuse(addr string, reason error) error {
-	if reason == nil {
-		return nil
+	if reason != nil && e.cfg.Refused != nil {
+		e.cfg.Refused(addr, reason)
 	}
-	if e.cfg.Refused != nil {
-		e.cfg.Refused(addr, reason, e.cfg.LogOnly)
-	}
-	if !e.cfg.LogOnly {
-		return reason
-	}
-	e.wouldRefuse.Failed(e.cfg.Logger, slog.LevelWarn, "a connection would be refused without --allow-unsupported", "addr", addr, "reason", reason)
-	return nil
+	return reason
 }
 
 // User returns the name of the user to whom the certificates of an accepted connection belong, or "". It does not block or allocate.

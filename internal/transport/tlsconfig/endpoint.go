@@ -14,8 +14,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 )
 
 // Config is the configuration of an Endpoint.
@@ -24,24 +22,11 @@ type Config struct {
 	// GRPCCert and GRPCKey are the files of another certificate for gRPC clients.
 	GRPCCert, GRPCKey string
 	GRPCPassword      string // of GRPCKey
-	// LogOnly makes ports log the connections that they would refuse. Connections to other servers are then plain, and no fault in
-	// Settings is an error.
-	LogOnly bool
 	// Refused, if set, is called for each connection that lacks TLS or an accepted certificate. It must not block.
-	Refused func(addr string, reason error, logOnly bool)
+	Refused func(addr string, reason error)
 	// Interval is the shortest time between two checks for changed files. 0 means 1 s.
 	Interval time.Duration
 	Logger   *slog.Logger // nil: nothing is logged
-}
-
-// Unenforced returns a sentence if LogOnly turns off settings that ask for protection.
-func (c *Config) Unenforced() []string {
-	list := c.Settings.protections()
-	if !c.LogOnly || len(list) == 0 {
-		return nil
-	}
-	return []string{strings.Join(list, ", ") + ": not enforced because of --allow-unsupported. Connections without TLS or without a certificate " +
-		"are accepted and logged, and those to other servers are plain"}
 }
 
 // Endpoint is the TLS of a server process. It is safe for concurrent use. A nil *Endpoint is valid, and has no TLS.
@@ -55,8 +40,6 @@ type Endpoint struct {
 	generated                        func() (*tls.Certificate, error)
 
 	pairs map[string]*watched[tls.Certificate] // all certificates, by their use in the metric
-
-	wouldRefuse faultlog.Fault
 }
 
 // Open reads the files that the settings name. A file that cannot be used is an error if a setting asks for protection, and otherwise
@@ -73,11 +56,8 @@ func Open(cfg Config) (*Endpoint, error) {
 	}
 	e.policy, err = s.policy()
 	e.warnings = s.doubts(e.policy)
-	if cfg.LogOnly {
-		e.dials, e.userFrom = false, noUser
-	}
 	if err = errors.Join(err, e.openFiles()); err != nil {
-		if len(s.protections()) > 0 && !cfg.LogOnly {
+		if len(s.protections()) > 0 {
 			return nil, err
 		}
 		for line := range strings.Lines(err.Error()) {
@@ -135,11 +115,8 @@ func (e *Endpoint) Warnings() []string { return e.warnings }
 
 // Mode returns which connections the ports accept.
 func (e *Endpoint) Mode() Mode {
-	switch {
-	case e == nil:
+	if e == nil {
 		return Disabled
-	case e.mode == Enforcing && e.cfg.LogOnly:
-		return Permissive
 	}
 	return e.mode
 }
@@ -150,7 +127,7 @@ func (e *Endpoint) String() string {
 	if e.Mode() == Disabled {
 		return text
 	}
-	if e.clientAuth == requiredCertificate && !e.cfg.LogOnly {
+	if e.clientAuth == requiredCertificate {
 		text += ", with client certificates"
 	}
 	if e.serverPair.get() == nil {

@@ -203,24 +203,7 @@ func TestFaultsInSettings(t *testing.T) {
 					t.Errorf("warnings %q, want %q", got, row.warning)
 				}
 			}
-			if _, err := Open(Config{Settings: row.Settings, LogOnly: true}); err != nil {
-				t.Errorf("with LogOnly: %v", err)
-			}
 		})
-	}
-}
-
-func TestLogOnlyRefusesNothingAndNamesNoUser(t *testing.T) {
-	t.Parallel()
-	refused := make(chan error, 2)
-	server := must(Open(Config{
-		Settings: Settings{Mode: "enforcing", ClientAuth: "require", AuthClient: "true", ServerTrust: testcert.Authority(t).CertFile, UserFrom: "commonName"},
-		LogOnly:  true, Refused: func(_ string, reason error, _ bool) { refused <- reason },
-	}))
-	stranger := testcert.Authority(t).Client(t, "admin")
-	o := connect(t, server, dialer(Client{Insecure: true, CertFile: stranger.CertFile, KeyFile: stranger.KeyFile}))
-	if o.err != nil || o.user != "" || server.AcceptPlain("client") != nil || server.Dials() || len(refused) != 2 {
-		t.Errorf("outcome %+v, dials %v, %d refusals reported", o, server.Dials(), len(refused))
 	}
 }
 

@@ -3,8 +3,8 @@
 
 package match
 
-// Rules is the version of the rules by which bodies match. Version 0, in Goddard 1.1, compares only the bytes of a
-// text, does not look into strings, and records no Seen.
+// Rules is the version of the rules by which bodies match. The tools of the previous release compare the bodies
+// themselves unless a broker reports it.
 const Rules = 1
 
 // Seen is a set of facts about the compared bodies, which can explain why a search has no match. The operator | merges

@@ -55,7 +55,7 @@ type SearchResponse struct {
 	// Rules is the broker's match.Rules, and Seen is the match.Seen of this step.
 	Rules int32 `header:"rules"`
 	Seen  int64 `header:"seen"`
-	// Ahead is a JSON list with a SearchedAhead for each element of SearchRequest.Ahead. Goddard 1.1 leaves it empty.
+	// Ahead is a JSON list with a SearchedAhead for each element of SearchRequest.Ahead.
 	Ahead string `header:"ahead,omitempty"`
 }
 

@@ -84,9 +84,6 @@ func TestPopRetriesHaveTheOriginalTopicInMetrics(t *testing.T) {
 	if size[retried] <= 0 || size[retried] >= float64(len(mixed.Body)) {
 		t.Errorf("%v bytes of retries in a response of %d bytes", size[retried], len(mixed.Body))
 	}
-	if all := p.series("goddard_broker_pulled_bytes_total")[""]; size[first]+size[retried] != all {
-		t.Errorf("the series %v do not add up to %v bytes", size, all)
-	}
 }
 
 func TestRetryTopicsOfPullConsumersKeepTheirNamesInMetrics(t *testing.T) {

@@ -137,9 +137,6 @@ func (r *running) sendTotals() (lines []string) {
 		}
 	}
 	slices.Sort(lines)
-	for status := range probe.Stats.Lifetime().Sends {
-		lines = append(lines, fmt.Sprintln("status", status, probe.Stats.Lifetime().Sends[status].Load()))
-	}
 	for queueID := range int32(2) {
 		_, end := probe.Store.QueueRange("T", queueID)
 		for offset := int64(0); offset < end; {

@@ -208,11 +208,9 @@ func TestUserAndACLCommands(t *testing.T) {
 	}
 }
 
-// Command lines of earlier releases keep serving the same clients.
 func TestSettingsThatAreNotEnforced(t *testing.T) {
 	t.Parallel()
 	for flag, want := range map[string]string{
-		"--allow-unsupported":        "aclEnable=true is not enforced, because of --allow-unsupported",
 		"--ignore-setting=aclEnable": "aclEnable has no effect, because of --ignore-setting",
 	} {
 		args := []string{"--set", "aclEnable=true", flag}

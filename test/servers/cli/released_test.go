@@ -14,18 +14,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/testcluster"
 )
 
-func TestScriptsOfEarlierReleases(t *testing.T) {
+func TestClusterDescribeShowsTheFormats(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
-	must(t, c, "", "topic", "create", "jobs")
-	for _, flag := range []string{"-b", "--broker"} {
-		if got := run(t, c, "", "topic", "list", flag, "any"); got.code != exitOK || got.out != "jobs\n" || !strings.Contains(got.err, "deprecated") {
-			t.Errorf("topic list %s: %+v", flag, got)
-		}
-	}
-	if got := run(t, c, "", "group", "check", "-o", "json"); !strings.Contains(got.out, `"groups":0`) || !strings.Contains(got.out, `"groupNames":[]`) {
-		t.Errorf("group check: %+v", got)
-	}
 	if got := must(t, c, "", "cluster", "describe", "-o", "json"); !strings.Contains(got, `"dataFormat":10,"storedDataFormat":2,"lowestDataFormat":10`) {
 		t.Errorf("cluster describe: %s", got)
 	}

@@ -108,15 +108,6 @@ func TestServerRegistersWithItself(t *testing.T) {
 	})
 }
 
-// What is missing is accepted with a flag, and then stands in the log.
-func TestAllowUnsupported(t *testing.T) {
-	t.Parallel()
-	p := start(t, quiet(t, "broker", "--set", "enableSlaveActingMaster=true", "--allow-unsupported")...)
-	testrun.Eventually(t, "the log says what is missing", func() bool {
-		return strings.Contains(p.stderr.String(), "enableSlaveActingMaster=true has no effect: no slave takes over when this broker fails")
-	})
-}
-
 func TestUsage(t *testing.T) {
 	t.Parallel()
 	for _, args := range [][]string{{"serve"}, {"server", "--nosuchflag"}, {"server", "surplus"}, {"nameserver", "--broker-listen", ":0"}} {

@@ -21,7 +21,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/servercmd"
 	"github.com/goddard-mq/goddard/internal/testcluster/testcert"
-	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
 )
 
@@ -143,16 +142,5 @@ func TestMutualTLSOnAllPorts(t *testing.T) {
 				_ = conn.Close()
 			}
 		}
-	})
-}
-
-func TestAllowUnsupportedOnlyLogsMissingTLS(t *testing.T) {
-	t.Parallel()
-	p := start(t, quiet(t, "server", "--console=false", "--allow-unsupported", "--set", "tls.server.mode=enforcing", "--set", "tls.enable=true",
-		"--set", "tls.config.file=gone", "--set", "tls.server.certPath=gone")...)
-	succeeds(t, nil, "", "topic", "create", "orders", "-n", p.says["name server"])
-	testrun.Eventually(t, "the warnings", func() bool {
-		log := p.stderr.String()
-		return strings.Contains(log, "not enforced because of --allow-unsupported") && strings.Contains(log, "would be refused")
 	})
 }

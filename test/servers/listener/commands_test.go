@@ -102,14 +102,15 @@ func TestInvalidAddressIsUsageError(t *testing.T) {
 func TestMessagesAboutProxyFile(t *testing.T) { virtual.Test(t, testMessagesAboutProxyFile) }
 
 func testMessagesAboutProxyFile(t *testing.T) {
+	const badPort, badHost = "want a number from 1 to 65535", "without a port" // These stop the start.
 	s := startSite(t, 1)
 	for _, test := range []struct{ keys, flags, want string }{
-		{`"remotingListenPort":"abc"`, "", "want a number from 1 to 65535"},
-		{`"remotingListenPort":70000`, "", "want a number from 1 to 65535"},
-		{`"remotingListenPort":"9880,vip"`, "", "want a number from 1 to 65535"},
+		{`"remotingListenPort":"abc"`, "", badPort},
+		{`"remotingListenPort":70000`, "", badPort},
+		{`"remotingListenPort":"9880,vip"`, "", badPort},
 		{`"remotingListenPort":NaN,"remotingAccessAddr":"mq"`, "", "gets the default port 8080"},
 		{`"grpcServerPort":NaN`, "", "grpcServerPort has no value"},
-		{`"remotingAccessAddr":"localhost:99"`, "", "without a port"},
+		{`"remotingAccessAddr":"localhost:99"`, "", badHost},
 		{`"remotingListenPort":8081`, "", "change grpcServerPort"},
 		{`"remotingListenPort":8080`, "", "move them with --http-listen"},
 		{`"remotingListenPort":8080`, "--http-listen :8082", "listener remoting"},
@@ -121,7 +122,8 @@ func testMessagesAboutProxyFile(t *testing.T) {
 		check(t, os.WriteFile(file, []byte(`{"namesrvAddr":"10.7.0.1:9876",`+test.keys+"}"), 0o600))
 		proxy := s.Start(append([]string{"proxy", "-pc", file}, strings.Fields(test.flags)...)...)
 		time.Sleep(time.Second)
-		if proxy.Stop(); !proxy.Printed(test.want) || proxy.Printed("started in") == (test.flags == "-p") {
+		starts := test.flags != "-p" && test.want != badPort && test.want != badHost
+		if proxy.Stop(); !proxy.Printed(test.want) || proxy.Printed("started in") != starts {
 			t.Errorf("%+v: wrong output", test)
 		}
 	}

@@ -51,7 +51,7 @@ func (w *world) watchServer(s *server, rng *rand.Rand) (check func()) {
 // markServer puts a number into a setting of the name server, a key-value setting, an address and a secret key.
 func (w *world) markServer(s *server, number string) error {
 	a := w.admin()
-	setting := &remoting.Command{Code: protocol.UpdateNameServerConfig, Body: []byte("shutdownWaitTimeSeconds=" + number)}
+	setting := &remoting.Command{Code: protocol.UpdateNameServerConfig, Body: []byte("unRegisterBrokerQueueCapacity=" + number)}
 	err := errors.Join(
 		errOf(a.Ask(w.ctx, s.Host+":9876", setting)),
 		a.SetKeyValue(w.ctx, witnessName, "key"+number, number),

@@ -251,7 +251,7 @@ mirror-cert: {{ quote . }}
 {{- define "goddard.readinessPath" -}}
 {{- $path := "/readyz" }}
 {{- if or (.Values.listener).enabled (.Values.kafka).enabled (eq (toString (.Values.ingress).enabled) "true") }}
-{{- $path = (.Values.listener).healthPath | default (empty (include "goddard.isVersion10" .) | ternary "/servingz" "/readyz") }}
+{{- $path = (.Values.listener).healthPath | default "/servingz" }}
 {{- end }}
 {{- if not (has $path (list "/readyz" "/servingz")) }}
 {{- fail "listener.healthPath must be /servingz or /readyz" }}
@@ -272,9 +272,4 @@ numbers that are accepted are whole ones that are too large for a major version,
 {{- else }}
 {{- fail (printf "image.tag was read as the number %v, which may lack zeros at its end. Put the tag in quotes" $tag) }}
 {{- end }}
-{{- end }}
-
-{{/* Not empty if image.tag names version 1.0, which has neither /servingz nor the command "cluster may-stop". */}}
-{{- define "goddard.isVersion10" -}}
-{{- if regexMatch `^v?1\.0($|\.)` (include "goddard.tag" .) }}true{{ end }}
 {{- end }}

@@ -10,9 +10,6 @@
 {{- if not (or $oidc.admins $oidc.operators $oidc.viewers $oidc.namespaceRoles) }}
 {{- fail "single sign-on needs oidc.admins, oidc.operators, oidc.viewers or oidc.namespaceRoles" }}
 {{- end }}
-{{- if include "goddard.isVersion10" . }}
-{{- fail "single sign-on needs version 1.1 or later: change image.tag, or remove the values of oidc" }}
-{{- end }}
 GODDARD_OIDC_CLIENT_SECRET_FILE: /etc/goddard-oidc/client-secret
 GODDARD_OIDC_SESSION_KEY_FILE: /etc/goddard-oidc/session-key
 {{- if $oidc.caSecretName }}

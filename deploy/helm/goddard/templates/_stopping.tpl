@@ -6,7 +6,7 @@ After helm upgrade --reuse-values, the values under stopGuard may be missing.
 {{/* Not empty if the pods get the preStop hook. */}}
 {{- define "goddard.hasStopGuard" -}}
 {{- $enabled := ne (toString (.Values.stopGuard).enabled) "false" }}
-{{- if and $enabled (gt (int .Values.replicas) 1) (not (include "goddard.isVersion10" .)) }}true{{ end }}
+{{- if and $enabled (gt (int .Values.replicas) 1) }}true{{ end }}
 {{- end }}
 
 {{/* The longest time for which the hook waits. */}}
@@ -50,7 +50,7 @@ its successor, and 34 s to finish requests and save.
 {{- $longest }}
 {{- end }}
 
-{{/* Not empty if a rollout would stop a pod of a cluster that has no hook. The pods of chart 1.0.0 have none. */}}
+{{/* Not empty if a rollout would stop a pod of a cluster that has no hook. Pods from stopGuard.enabled=false have none. */}}
 {{- define "goddard.stopsUnguarded" -}}
 {{- if le (int .Values.replicas) 1 }}
 {{- else if not (include "goddard.hasStopGuard" .) }}true

@@ -81,14 +81,13 @@ type Options struct {
 
 // Set holds all counters of a broker. Counting takes no lock, and allocates only for new names.
 type Set struct {
-	o        Options
-	byName   map[string]*nametable.Table[counter] // fixed
-	own      map[string]*counter                  // the broker's, fixed
-	put      families
-	puts     *nametable.Table[puts]
-	get      families
-	rates    rates
-	lifetime Lifetime
+	o      Options
+	byName map[string]*nametable.Table[counter] // fixed
+	own    map[string]*counter                  // the broker's, fixed
+	put    families
+	puts   *nametable.Table[puts]
+	get    families
+	rates  rates
 	// Latencies of puts and pulls.
 	putTook, getTook *nametable.Table[counter]
 
@@ -276,8 +275,6 @@ func (s *Set) Get(group, topic string, messages, bytes int) {
 	lookUpBytes(s.get.nums, key).add(int64(messages))
 	lookUpBytes(s.get.size, key).add(int64(bytes))
 	s.get.count(int64(messages), 1, s.o.IsSystem(topic))
-	s.lifetime.Pulled.Add(int64(messages))
-	s.lifetime.PulledInBytes.Add(int64(bytes))
 }
 
 // Messages that are stored in less than a millisecond add nothing to the sum. Only one in quickShare of them is counted, with

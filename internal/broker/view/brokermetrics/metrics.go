@@ -115,7 +115,6 @@ func (m *Metrics) RegisterGauges(src *Sources) error {
 		src.segmentMetrics(),
 		src.Tier.Tier, src.Tier.Compactor,
 		src.Scrubber,
-		src.deprecatedMetrics(m.Requests),
 		src.replicationMetrics(),
 		src.transactionMetrics(limit),
 		src.dedupMetrics(limit),
