@@ -24,9 +24,12 @@ const minKey = 32
 
 // ReadKey reads a file with a key. White space around the key does not count.
 func ReadKey(path string) (*Key, error) {
-	text, err := textfile.Read(path)
+	text, err := textfile.ReadKey(path)
 	if err != nil {
 		return nil, fmt.Errorf("read the key of the backup: %w", err)
+	}
+	if !bytes.Contains(text, []byte("\n")) { // Existing backups with a binary key are sealed with this form of it.
+		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
 	}
 	if text = bytes.TrimSpace(text); len(text) < minKey {
 		return nil, fmt.Errorf("the key in %s has %d characters, and needs at least %d: create one with 'openssl rand -base64 32'", path, len(text), minKey)

@@ -181,8 +181,12 @@ func checkFamilies(t *testing.T, folder string, families []string) {
 func TestClientNeedsFewModules(t *testing.T) {
 	t.Parallel()
 	out, err := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{if not .Main}}{{.Path}}{{end}}{{end}}", "../../client").Output()
-	if modules := slices.Compact(slices.Sorted(strings.FieldsSeq(string(out)))); err != nil || len(modules) > 4 {
-		t.Errorf("the client needs %q, want at most 4 modules (%v)", modules, err)
+	want := []string{
+		"github.com/gofrs/flock", "github.com/klauspost/compress", "github.com/pierrec/lz4/v4", "github.com/pires/go-proxyproto",
+		"golang.org/x/sync", "golang.org/x/sys", "golang.org/x/text",
+	}
+	if modules := slices.Compact(slices.Sorted(strings.FieldsSeq(string(out)))); err != nil || !slices.Equal(modules, want) {
+		t.Errorf("the client needs %q, want only %q (%v)", modules, want, err)
 	}
 }
 

@@ -21,7 +21,7 @@ func newTransport(getenv func(string) string) (*http.Transport, error) {
 	if err != nil || path == "" {
 		return transport, err
 	}
-	text, err := textfile.Read(path)
+	text, err := textfile.ReadKey(path)
 	if err != nil {
 		return nil, fmt.Errorf("AWS_CA_BUNDLE: %w", err)
 	}

@@ -30,22 +30,26 @@ var (
 	errLineEnd = errors.New("the lines end with CR alone: save the text with LF or CRLF")
 )
 
-// Read returns the text of a file. Errors name the file, and match fs.ErrNotExist like those of os.ReadFile.
-func Read(name string) ([]byte, error) {
+// Read returns the text of a file, as ReadAll does. Errors name the file, and match fs.ErrNotExist like those of os.ReadFile.
+func Read(name string) ([]byte, error) { return readFile(name, ReadAll) }
+
+// ReadKey is like Read for a key or a certificate, which may be binary. It does not check that the result is text.
+func ReadKey(name string) ([]byte, error) { return readFile(name, decodeAll) }
+
+func readFile(name string, read func(io.Reader) ([]byte, error)) ([]byte, error) {
 	file, err := os.Open(name)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = file.Close() }()
-	text, err := ReadAll(file)
+	text, err := read(file)
 	if _, named := errors.AsType[*os.PathError](err); err != nil && !named {
 		err = fmt.Errorf("%s: %w", name, err)
 	}
 	return text, err
 }
 
-// ReadAll returns the text of r up to its end. It refuses text that a parser would misread.
-func ReadAll(r io.Reader) ([]byte, error) {
+func decodeAll(r io.Reader) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(r, MaxSize+1))
 	if err != nil {
 		return nil, err
@@ -53,7 +57,12 @@ func ReadAll(r io.Reader) ([]byte, error) {
 	if len(data) > MaxSize {
 		return nil, fmt.Errorf("the text has more than %d MiB", MaxSize>>20)
 	}
-	text, err := Decode(data)
+	return Decode(data)
+}
+
+// ReadAll returns the text of r up to its end. It refuses text that a parser would misread.
+func ReadAll(r io.Reader) ([]byte, error) {
+	text, err := decodeAll(r)
 	switch {
 	case err != nil:
 		return nil, err

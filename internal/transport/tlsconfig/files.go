@@ -47,7 +47,7 @@ func (w *watched[T]) load() (changed bool, err error) {
 	w.read = time.Now()
 	texts := make([][]byte, len(w.files))
 	for i, f := range w.files {
-		if texts[i], err = textfile.Read(f.path); err != nil {
+		if texts[i], err = textfile.ReadKey(f.path); err != nil {
 			return false, fmt.Errorf("%s: %w", f.setting, err)
 		}
 	}

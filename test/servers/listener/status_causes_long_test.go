@@ -184,7 +184,7 @@ var causes = []cause{
 	}},
 	{findings.UpgradeOpen, findings.Notice, "a broker reports an earlier format", "", func(o *outage) {
 		o.single()
-		o.reportState(protocol.FinishedFormatKey, "8")
+		o.reportState(protocol.FinishedFormatKey, "9")
 	}},
 	{findings.Undecided, findings.Warning, "a producer does not decide", "", func(o *outage) {
 		o.single("transactionCheckMax=1", "transactionCheckInterval=5000")
