@@ -19,7 +19,7 @@ import (
 // Queue offsets do not start again at 0. Compacted topics, lite topics and system topics cannot be purged.
 //
 // If PurgeTopic returns an error, it may still have purged the topic in some broker groups. If the topic does not
-// exist, the error has the code [CodeTopicNotExist]. PurgeTopic needs brokers of Goddard 1.1 or later.
+// exist, the error has the code [CodeTopicNotExist]. PurgeTopic needs Goddard's brokers.
 func (a *Admin) PurgeTopic(ctx context.Context, topic string) (removed int64, err error) {
 	return a.purge(ctx, topic, nil)
 }

@@ -11,7 +11,7 @@ package client
 //  3. The goroutine that reads the connection decodes the response.
 //  4. The producer's callback queue runs the callback that the application has passed to SendAsync.
 //
-// Brokers of Goddard 1.1 and later accept merged requests, which carry the messages of several sends. For these
+// Goddard's brokers accept merged requests, which carry the messages of several sends. For these
 // brokers, merge.go replaces steps 1 and 2: it combines the messages into one request, and writes that request.
 //
 // In both cases, the broker treats each message as if it came from Send. It checks the message, counts it in quotas and

@@ -296,7 +296,7 @@ func (r *mergedRequest) answered(resp *remoting.Command, err error) {
 		//  1. The client is connected to a Goddard server that is not the master, and that forwards sends to the
 		//     master.
 		//  2. A failover elects a new master.
-		//  3. The new master runs an earlier release, which has no merged requests.
+		//  3. The new master is a Java broker, which has no merged requests.
 		r.first.p.merger.withdrawOffer(r.box, r.first.queue.Broker)
 		r.detachAll(r.sends, (*asyncSend).repeatAlone)
 	default:

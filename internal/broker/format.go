@@ -47,7 +47,7 @@ func (b *Broker) openFormat(_ context.Context, d *Deps) (err error) {
 	}
 	_, noTopics := d.FS.Stat(filepath.Join(cfg.Store.Root, "config", "topics.json"))
 	d.noTopicsFile = noTopics != nil
-	if cfg.Store.QueueIndex == store.QueuePacked { // an older release would find no queues
+	if cfg.Store.QueueIndex == store.QueuePacked { // a Java broker would find no queues
 		return b.format.MarkLocal(dataformat.Reversible)
 	}
 	return nil

@@ -23,7 +23,7 @@ const (
 	endPollsInterval = 50 * time.Millisecond
 
 	// relayShare is the part of its time for which Shutdown waits for relayed requests, in percent. The rest is for
-	// answering them with an error. Brokers of release 1.0.0 do not end long polls when asked.
+	// answering them with an error. Java brokers do not end long polls when asked.
 	relayShare = 60
 )
 

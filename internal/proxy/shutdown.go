@@ -16,7 +16,7 @@ const (
 	endPollsInterval = 50 * time.Millisecond
 
 	// pollShare is the part of its time for which Shutdown waits until brokers answer long polls, in percent. Java
-	// brokers and those of release 1.0.0 do not end long polls when asked.
+	// brokers do not end long polls when asked.
 	pollShare = 60
 )
 

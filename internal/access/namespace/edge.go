@@ -35,7 +35,7 @@ const (
 	Unknown
 	// Disputed is the mode of a broker that has namespaces off, although its cluster has them on.
 	Disputed
-	// Early is the mode of a broker that has namespaces on while a server of version 1.0 can still take its place.
+	// Early is the mode of a broker that has namespaces on while a Java broker can still take its place.
 	Early
 )
 
@@ -49,7 +49,7 @@ func (m Mode) Refusal() error {
 			Setting)
 	case Early:
 		return protocol.Errorf(protocol.ServiceNotAvailable,
-			"namespaces cannot be used before the upgrade is finished, because version 1.0 would mix them: "+
+			"namespaces cannot be used before the upgrade is finished, because a Java broker would mix them: "+
 				"upgrade all servers, and run 'goddard cluster upgrade finish'")
 	}
 	return nil

@@ -11,7 +11,7 @@ import (
 )
 
 // A gRPC endpoint names its client in this field when it sends the client's message to a master in another process.
-// The flag saves all other sends the search for the field. Java brokers and earlier releases ignore both.
+// The flag saves all other sends the search for the field. Java brokers ignore both.
 const (
 	bornHostField = "goddardBornHost"
 	flagBornHost  = 1 << 18

@@ -22,7 +22,7 @@ type AuditEntry struct {
 }
 
 // errNoAuditLog is the error of a server that does not know the request.
-var errNoAuditLog = errors.New("the server has no audit log: it is RocketMQ, or an earlier release")
+var errNoAuditLog = errors.New("the server has no audit log: it is RocketMQ")
 
 // AuditLog returns the newest entries of all servers with a broker of the target, the newest first. Unless the target names a broker, the
 // name servers are included. more reports whether there are older entries. With a *PartialError, the entries of the other servers are returned.

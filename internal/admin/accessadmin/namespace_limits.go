@@ -18,7 +18,7 @@ import (
 )
 
 // ErrNoNamespaceLimits is wrapped by the error of a broker that does not know the limits of namespaces.
-var ErrNoNamespaceLimits = errors.New("the broker has no limits for namespaces: upgrade it to Goddard 1.2 or later")
+var ErrNoNamespaceLimits = errors.New("the broker has no limits for namespaces: it is a Java broker")
 
 func askNamespaces(
 	ctx context.Context, a *admin.Conn, b admin.Broker, req *remoting.Command,

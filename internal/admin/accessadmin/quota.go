@@ -42,7 +42,7 @@ func allBrokers(ctx context.Context, a *admin.Conn, t admin.Target) ([]admin.Bro
 }
 
 // ErrNoQuotas is wrapped by the error of a broker that does not know quotas.
-var ErrNoQuotas = errors.New("the broker has no quotas: it is RocketMQ, or an earlier release")
+var ErrNoQuotas = errors.New("the broker has no quotas: it is RocketMQ")
 
 // explainQuotas replaces the error of a broker that does not know the requests about quotas.
 func explainQuotas(err error) error {

@@ -21,7 +21,7 @@ func BeginBackup(ctx context.Context, a *admin.Conn, addr string) (*protocol.Bac
 	h := header.Of(&protocol.BeginBackupHeader{Segments: true})
 	resp, err := a.Ask(ctx, addr, &remoting.Command{Code: protocol.BeginBackup, Header: h})
 	if admin.IsCode(err, protocol.RequestCodeNotSupported) {
-		return nil, fmt.Errorf("the broker is a Java broker or an older Goddard, which cannot be backed up while it runs: %w", err)
+		return nil, fmt.Errorf("the broker is a Java broker, which cannot be backed up while it runs: %w", err)
 	}
 	if err != nil {
 		return nil, err
@@ -40,7 +40,7 @@ func ReadBackup(ctx context.Context, a *admin.Conn, addr string, req *protocol.R
 	return resp.Body, h.Next, err
 }
 
-// BackupNameServer returns what requests have changed at a name server, or nil if that is a Java server or an older Goddard.
+// BackupNameServer returns what requests have changed at a name server, or nil if that is a Java server.
 func BackupNameServer(ctx context.Context, a *admin.Conn) (*protocol.NameServerState, error) {
 	resp, err := a.AskNameServer(ctx, &remoting.Command{Code: protocol.BackupNameServer})
 	if admin.IsCode(err, protocol.RequestCodeNotSupported) {

@@ -112,7 +112,7 @@ func AllNameServers(ctx context.Context, a *admin.Conn) ([]string, error) {
 func redirectAt(ctx context.Context, a *admin.Conn, addr string) (*protocol.Redirect, error) {
 	resp, err := a.Ask(ctx, addr, &remoting.Command{Code: protocol.GetRedirect})
 	if admin.IsCode(err, protocol.RequestCodeNotSupported) {
-		return nil, fmt.Errorf("the name server %s cannot name the mirror, because it runs RocketMQ or an older Goddard: "+
+		return nil, fmt.Errorf("the name server %s cannot name the mirror, because it runs RocketMQ: "+
 			"stop it, and start 'goddard nameserver' at the same address. If no client uses it, list the others with --client-nameservers", addr)
 	}
 	if err != nil {

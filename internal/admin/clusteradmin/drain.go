@@ -116,7 +116,7 @@ func (r *Remaining) addPending(info *protocol.KVTable) (found bool) {
 	return found
 }
 
-// countPending replaces addPending for a Java broker or an earlier release.
+// countPending replaces addPending for a Java broker.
 func (r *Remaining) countPending(ctx context.Context, a *admin.Conn, b admin.Broker, info *protocol.KVTable) error {
 	for key, value := range info.Table {
 		if strings.HasPrefix(key, "scheduleMessageOffset_") {

@@ -114,7 +114,7 @@ func (u *unsetting) apply(ctx context.Context, s admin.SettingsServer, change *S
 
 func explainUnset(err error) error {
 	if admin.IsCode(err, protocol.RequestCodeNotSupported) {
-		return errors.New("only brokers of Goddard 1.2 or later can unset a setting: set it to its default instead")
+		return errors.New("a Java broker cannot unset a setting: set it to its default instead")
 	}
 	return err
 }

@@ -27,7 +27,7 @@ var ErrIncomplete = errors.New("cannot take over")
 const compareTimeout = 2 * time.Minute
 
 // checkTakeover returns an error if the broker at an address lacks something to replace its master. accepted may have kinds of
-// protocol.AcceptableLacks. Java brokers and earlier releases do not have the test, and pass.
+// protocol.AcceptableLacks. Java brokers do not have the test, and pass.
 func checkTakeover(ctx context.Context, a *admin.Conn, addr string, accepted []string) error {
 	if err := Ping(ctx, a, addr); err != nil { // with a shorter timeout
 		return fmt.Errorf("%s does not respond: %w", addr, err)

@@ -62,7 +62,7 @@ func Missing(servers []Server) error {
 }
 
 // ErrUnsupported is the error of a server that does not know the requests.
-var ErrUnsupported = errors.New("the server records no events: it is RocketMQ, or an earlier release")
+var ErrUnsupported = errors.New("the server records no events: it is RocketMQ")
 
 // Call sends a request to an address, and waits for the response until ctx ends.
 type Call func(ctx context.Context, addr string, req *remoting.Command) (*remoting.Command, error)

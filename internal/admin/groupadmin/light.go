@@ -38,7 +38,7 @@ func GroupsWithLight(ctx context.Context, a *admin.Conn, t admin.Target) (map[st
 	return groups, err
 }
 
-// lightGroupsAt returns the groups of light message queues at one broker. A Java broker or an earlier release returns
+// lightGroupsAt returns the groups of light message queues at one broker. A Java broker returns
 // some of its stored groups instead.
 func lightGroupsAt(ctx context.Context, a *admin.Conn, addr string) (groups groupTable, complete bool, err error) {
 	req := protocol.AllGroupConfigHeader{GroupSeq: new(int32(0)), MaxGroupNum: new(int32(1)), Light: true}

@@ -88,7 +88,7 @@ func changePause(
 	done, _, err := a.ChangeAll(ctx, op, masters, all,
 		&remoting.Command{Code: protocol.PauseMember, Header: header.Of(h)})
 	if admin.IsCode(err, protocol.RequestCodeNotSupported) {
-		err = fmt.Errorf("%w: only Goddard 1.1 and later can pause a member", err)
+		err = fmt.Errorf("%w: a Java broker cannot pause a member", err)
 	}
 	if err != nil && len(done) == 0 {
 		return nil, err

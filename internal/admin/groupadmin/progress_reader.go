@@ -16,7 +16,7 @@ import (
 )
 
 // ProgressReader reads the offsets of all consumer groups, for a caller that asks again and again. Brokers send only the
-// groups that have changed, except RocketMQ's and those of release 1.2. The zero value is ready for use. It is not safe
+// groups that have changed, except RocketMQ's. The zero value is ready for use. It is not safe
 // for concurrent use.
 type ProgressReader struct {
 	// known holds what each broker group has sent, by its name. Digests depend only on content, so they survive a failover.

@@ -35,7 +35,7 @@ type skipChange struct {
 }
 
 // PlanSkip returns the change by which a group skips some messages. A group that pops keeps what it has acknowledged behind them, except at
-// Java brokers and earlier releases, which can only reset the offset: see OffsetChange.Again.
+// Java brokers, which can only reset the offset: see OffsetChange.Again.
 func PlanSkip(ctx context.Context, a *admin.Conn, t admin.Target, s Skip) (*OffsetPlan, error) {
 	if s.DeadLetter && s.Count != 1 {
 		return nil, admin.Invalid("dead letters are made one by one")
@@ -57,7 +57,7 @@ func PlanSkip(ctx context.Context, a *admin.Conn, t admin.Target, s Skip) (*Offs
 	err = skip.send(ctx, a, brokers[i], protocol.PreviewSkip)
 	switch unknown := admin.IsCode(err, protocol.RequestCodeNotSupported); {
 	case unknown && s.DeadLetter:
-		return nil, admin.Invalid("broker %s is RocketMQ or an earlier release, and cannot make a dead letter on request: skip the message instead", s.Queue.Broker)
+		return nil, admin.Invalid("broker %s is RocketMQ, and cannot make a dead letter on request: skip the message instead", s.Queue.Broker)
 	case err != nil && !unknown:
 		return nil, err
 	case !skip.effect.Pops:

@@ -130,8 +130,8 @@ func (c *Cause) setBlockers(g groupState) {
 	}
 }
 
-// addPulled adds the blockers in the queues of a stuck member. The broker names the message at the committed offset,
-// but release 1.2.0 does not. The member knows better, because its filter may have rejected that message.
+// addPulled adds the blockers in the queues of a stuck member. The broker names the message at the committed offset.
+// The member knows better, because its filter may have rejected that message.
 func (c *Cause) addPulled(f *Fault, member *groupadmin.Consumer) {
 	for _, id := range f.Queues {
 		b := Blocker{Topic: f.Topic, Broker: f.Broker, Remedy: RemedyUnknown}

@@ -209,7 +209,7 @@ func DeliverTimer(ctx context.Context, a *admin.Conn, t admin.Target, handle str
 	deliver := &protocol.RecallMessageHeader{Topic: h.Topic, RecallHandle: handle}
 	_, err = a.Ask(ctx, master.Addr, &remoting.Command{Code: protocol.DeliverTimer, Header: header.Of(deliver)})
 	if admin.IsCode(err, protocol.RequestCodeNotSupported) {
-		err = fmt.Errorf("%w: only Goddard 1.3 and later can deliver a message early", err)
+		err = fmt.Errorf("%w: a Java broker cannot deliver a message early", err)
 	}
 	if err != nil {
 		return fmt.Errorf("deliver message %s to topic %s at %s: %w", h.ID, h.Topic, master, err)

@@ -136,7 +136,7 @@ func EndTransaction(ctx context.Context, a *admin.Conn, t *Transaction, commit b
 	return nil
 }
 
-var errNoGivenUpList = errors.New("only brokers of Goddard 1.2 or later list given-up transactions: " +
+var errNoGivenUpList = errors.New("a Java broker does not list given-up transactions: " +
 	"read the topic " + protocol.TopicTransCheckMax)
 
 // ResumeTransaction makes a transaction that was given up pending again.

@@ -40,7 +40,7 @@ func cutNumber(text string, separator byte, bits int) (before string, number int
 // order of their numbers, so the first place of a group is enough to continue.
 //
 // Further places of a group say how far its later queues were searched ahead. No message before such a place matches.
-// So if the place is left out, or Goddard 1.1 ignores it, these messages are only searched and counted again.
+// So if the place is left out, these messages are only searched and counted again.
 type cursor []topicadmin.Place
 
 // String returns the places, separated by commas.
@@ -90,8 +90,7 @@ func (c cursor) start(broker string) (topicadmin.Place, bool) {
 	return c[i], true
 }
 
-// seenQueue marks a last place whose offset holds a match.Seen. That place repeats the name of a broker, so Goddard 1.1
-// ignores it. During an upgrade, the requests of one search can reach servers of both versions.
+// seenQueue marks a last place whose offset holds a match.Seen. That place repeats the name of a broker.
 const seenQueue = math.MaxInt32
 
 // withSeen adds what a search without a match has seen. The cursor must not be empty.

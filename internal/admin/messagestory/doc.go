@@ -10,6 +10,6 @@
 // recorded for it when messages are sent or consumed.
 //
 // One request to each broker group returns the copies of a message with all their readers (find.go). Brokers of
-// RocketMQ and of earlier releases need several requests for each group (older_brokers.go). The steps are computed
+// RocketMQ need several requests for each group (older_brokers.go). The steps are computed
 // from the answers (steps.go, groups.go, traced.go).
 package messagestory

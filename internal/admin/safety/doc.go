@@ -9,6 +9,6 @@
 //
 // The brokers decide whether a change removes unread messages, and refuse it (package broker/upkeep/lossguard). loss.go
 // turns their answers into warnings. The rules for retention and removed queues in the other files serve the brokers that
-// refuse nothing, such as Java's and those of release 1.2. The command line then refuses in their place, but Goddard's
+// refuse nothing, which are Java's. The command line then refuses in their place, but Goddard's
 // mqadmin does not, because RocketMQ's tool of that name does not either.
 package safety

@@ -41,7 +41,7 @@ func ContentsAt(
 			Header: header.Of(&parts),
 			Body:   protocol.JoinTopics(asked),
 		})
-		if isRefusal(err) { // The broker is RocketMQ's or of release 1.2, or the user lacks the right to one topic.
+		if isRefusal(err) { // The broker is RocketMQ's, or the user lacks the right to one topic.
 			return contents, contentsOneByOne(ctx, a, b, topics, parts, contents)
 		}
 		if err != nil {

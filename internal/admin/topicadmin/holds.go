@@ -12,7 +12,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Holds returns which groups keep the messages of a topic in the log, by broker name. Java brokers and older releases
+// Holds returns which groups keep the messages of a topic in the log, by broker name. Java brokers
 // hold nothing. If some brokers failed, the result contains the responses of the others.
 func Holds(ctx context.Context, a *admin.Conn, t admin.Target, topic string) (map[string]protocol.LogHolds, error) {
 	masters, err := a.MastersOfTopic(ctx, t, topic)

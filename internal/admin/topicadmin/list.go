@@ -76,7 +76,7 @@ func (r *ListReader) Read(ctx context.Context, a *admin.Conn, cluster string) ([
 }
 
 // RoutedQueues returns the queues in the routes of some topics of a cluster, by topic. cluster may be "". The result lacks
-// the topics that have no route, and may have others. Only RocketMQ's name servers and those of release 1.2 need a
+// the topics that have no route, and may have others. Only RocketMQ's name servers need a
 // request for each topic.
 func RoutedQueues(ctx context.Context, a *admin.Conn, cluster string, topics []string) (map[string][]protocol.QueueData, error) {
 	list, err := topicList(ctx, a, cluster, protocol.TopicListHeader{Layouts: true})

@@ -83,7 +83,7 @@ func planPurge(ctx context.Context, a *admin.Conn, t admin.Target, request proto
 	return all, nil
 }
 
-var errCannotPurge = errors.New("this version cannot purge topics: upgrade to Goddard 1.1 or later")
+var errCannotPurge = errors.New("a Java broker cannot purge topics")
 
 // oldBrokersFirst reduces the failure of a plan to the brokers that are too old, if there are any. The other brokers
 // advise finishing the upgrade, which is not possible yet.

@@ -12,7 +12,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Size returns the size of a topic in all its broker groups, without replicas. Java brokers and older versions return an error.
+// Size returns the size of a topic in all its broker groups, without replicas. Java brokers return an error.
 func Size(ctx context.Context, a *admin.Conn, t admin.Target, topic string) (*protocol.TopicSize, error) {
 	brokers, err := a.MastersOfTopic(ctx, t, topic)
 	if err != nil {

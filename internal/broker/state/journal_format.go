@@ -14,7 +14,7 @@ import (
 
 var errJournalFormat = errors.New("the data directory does not have the format for journals yet")
 
-// AllowJournal implements statefile.TableOptions.AllowJournal. After a crash, an older release would take the snapshot for the whole table, so
+// AllowJournal implements statefile.TableOptions.AllowJournal. After a crash, a Java broker would take the snapshot for the whole table, so
 // the format of the directory rises first. That happens in the background at the master: AllowJournal does not block.
 func (s *State) AllowJournal() error {
 	if s.d.Format.Allows(dataformat.Reversible) {

@@ -51,7 +51,7 @@ func (f *Fetch) Reserve(ctx context.Context, need int, until time.Time) error {
 // Limit returns the bytes of messages that the broker may return.
 func (f *Fetch) Limit() int { return max(f.Used(), IdleAllowance) }
 
-// Received keeps n bytes for the messages, and returns the rest. A broker of RocketMQ or of an older release may exceed the Limit.
+// Received keeps n bytes for the messages, and returns the rest. A broker of RocketMQ may exceed the Limit.
 func (f *Fetch) Received(n int) {
 	if n > 0 && f.Used() > 0 {
 		f.conn.allowance.Store(int64(min(2*n, maxAllowance)))

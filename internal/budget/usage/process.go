@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Names of the figures about the whole process in the state of a broker. RocketMQ and Goddard 1.0 have none of them.
+// Names of the figures about the whole process in the state of a broker. RocketMQ has none of them.
 const (
 	CPUTimeKey  = "goddardProcessCpuMicros" // processor time since the start
 	CoresKey    = "goddardProcessCores"     // the number of cores that the process may use

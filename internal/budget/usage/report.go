@@ -44,7 +44,7 @@ func Encode(b *budget.Budget) string {
 	return string(text)
 }
 
-// Decode returns the report in a result of Encode, or nil: RocketMQ and older releases have none.
+// Decode returns the report in a result of Encode, or nil: RocketMQ has none.
 func Decode(text string) (r *Report) {
 	if json.Unmarshal([]byte(text), &r) != nil {
 		return nil

@@ -139,7 +139,7 @@ func warnOfUnsaved(cmd *cobra.Command, changed []clusteradmin.Listener) {
 	for _, l := range changed {
 		if !l.Durable {
 			_, _ = render.Fprintf(cmd.ErrOrStderr(), "warning: a restart of %s undoes this change: the server has no data "+
-				"directory, cannot write to it, or runs version 1.0.0\n", l.Server)
+				"directory, or cannot write to it\n", l.Server)
 		}
 	}
 }

@@ -205,7 +205,7 @@ func (s *status) printHistory(facts *findings.Facts) error {
 	case facts.Fault != nil:
 		return fmt.Errorf("cannot ask for the history of findings: %w", s.flags.Explain(facts.Fault))
 	default:
-		return errors.New("no server that keeps a history of findings has answered: RocketMQ and earlier releases keep none")
+		return errors.New("no server that keeps a history of findings has answered: RocketMQ keeps none")
 	}
 	cmd, format := s.cmd, s.flags.Output.Value
 	history, current := findings.HistoryIn(facts.Reports)

@@ -45,7 +45,7 @@ func (d *topicDescription) printHolds(out io.Writer) error {
 		}
 		for _, h := range b.Holds {
 			found = true
-			size := "-" // Release 1.3 does not report it.
+			size := "-"
 			if h.Bytes > 0 {
 				size = textvalue.FormatBytes(h.Bytes)
 			}

@@ -23,7 +23,7 @@ type Definition struct {
 	// Except has the settings of broker groups that differ.
 	Except map[string]json.RawMessage `json:"except,omitempty"`
 	// AutoCreated is the Unix time in milliseconds at which a master has reported that a send created the topic. It is
-	// 0 if the topic came to be in another way. Release 1.1.0 ignores this field.
+	// 0 if the topic came to be in another way.
 	AutoCreated int64 `json:"autoCreated,omitempty"`
 }
 

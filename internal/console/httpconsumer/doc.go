@@ -12,7 +12,7 @@
 // In some cases, the server that gets the HTTP request joins the consumer group and uses pull instead of POP (pull.go):
 //   - Other members of the group use pull. POP would deliver messages twice, because it ignores how these members have
 //     divided the queues among themselves.
-//   - The brokers are Java brokers, or run an earlier release of Goddard.
+//   - The brokers are Java brokers.
 //   - The topic has batch queues.
 //
 // With pull, the server itself records which messages are acknowledged. So the client must send its acknowledgement to

@@ -9,7 +9,6 @@ package sso
 import (
 	"net/http"
 	"net/url"
-	"strings"
 )
 
 const (
@@ -26,8 +25,7 @@ const (
 // keepLogoutHint stores the ID token of a login in the browser. If it cannot, it deletes the token of an earlier login.
 func (s *Service) keepLogoutHint(w http.ResponseWriter, p Person, idToken string, f flow) {
 	value := s.sealer.seal(hintCookie+p.Subject, idToken)
-	marked := strings.HasPrefix(f.Nonce, noncePrefix) // false if a server of version 1.1 has begun the login
-	if !marked || len(value)+len(f.Next) > maxHintBytes {
+	if len(value)+len(f.Next) > maxHintBytes {
 		value = ""
 	}
 	s.setCookie(w, hintCookie, value, logoutPath, s.cfg.SessionTime)

@@ -32,11 +32,9 @@ func newSealer(c *Config) (sealer, error) {
 	}
 	settings := []any{c.Issuer, c.ClientID, c.ConsoleURL, c.RolesClaim, c.Admins, c.Operators, c.Viewers}
 	if c.TrustAddresses || isAddress(c.RolesClaim) {
-		// This also ends the sessions of version 1.1, which gave roles to unverified addresses.
 		settings = append(settings, fmt.Sprint(c.TrustAddresses))
 	}
 	if len(c.NamespaceRoles) > 0 {
-		// Version 1.1 must not open these cookies, because it would apply their roles to the whole cluster.
 		settings = append(settings, c.NamespaceRoles)
 	}
 	key, err := hkdf.Key(sha256.New, []byte(secret), nil, fmt.Sprintf("goddard cookies %q", settings), 32)

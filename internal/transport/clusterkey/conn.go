@@ -101,7 +101,7 @@ func (k *Key) DialReplication(ctx context.Context, addr string) (net.Conn, error
 	return k.dialReplication(ctx, addr, k.TLS())
 }
 
-// DialOldReplication is DialReplication for a master whose replication port knows no certificates: RocketMQ, or an earlier release.
+// DialOldReplication is DialReplication for a master whose replication port knows no certificates: RocketMQ.
 func (k *Key) DialOldReplication(ctx context.Context, addr string) (net.Conn, error) {
 	return k.dialReplication(ctx, addr, nil)
 }

@@ -19,7 +19,7 @@ import (
 
 const maxResponse = 16 << 10 // bytes
 
-// ErrUnknownRequest is returned for a server of an older release, or of RocketMQ.
+// ErrUnknownRequest is returned for a server of RocketMQ.
 var ErrUnknownRequest = errors.New("the server does not know GET_SERVER_IDENTITY")
 
 // Decode returns the content of a response to GET_SERVER_IDENTITY. A refusal is ErrUnknownRequest or a *protocol.Error.

@@ -11,7 +11,7 @@
 //
 // An offer is a broker's signal that it accepts merged requests up to some size. A client gets it in two steps:
 //  1. The client sets [FlagAsk] in an ordinary send request.
-//  2. The broker adds [FieldOffer] to the response. Java brokers and Goddard 1.0 ignore the flag, and add nothing.
+//  2. The broker adds [FieldOffer] to the response. Java brokers ignore the flag, and add nothing.
 //
 // A broker can still decline a merged request, or one message in it, with the code [Declined]. A declined message is
 // not stored. The client sends it again in an ordinary request.

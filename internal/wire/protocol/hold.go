@@ -67,7 +67,7 @@ type LogHold struct {
 	Large bool      `json:"large,omitempty" doc:"true if the hold causes a refusal or soon will; 'goddard offset release' ends such holds"`
 }
 
-// HoldState says who waits for the messages of a LogHold. It is empty for dead letters, and in responses of release 1.3.
+// HoldState says who waits for the messages of a LogHold. It is empty for dead letters.
 type HoldState string
 
 // The values of HoldState.

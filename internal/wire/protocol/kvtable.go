@@ -13,7 +13,7 @@ type RuntimeInfoHeader struct {
 }
 
 // PendingPrefix begins the names of the numbers of messages that a master still has to deliver itself. The rest of each name says which
-// messages these are, in words for operators. Earlier releases and RocketMQ's brokers have no such values.
+// messages these are, in words for operators. RocketMQ's brokers have no such values.
 const PendingPrefix = "pending:"
 
 // Some of the names behind PendingPrefix.
@@ -34,7 +34,7 @@ const TopicRatesKey = "topicPutTps"
 // GoddardVersionKey is the name of Goddard's own version in the state of a broker. RocketMQ's brokers do not have it.
 const GoddardVersionKey = "goddardVersion"
 
-// AccessControlKey is the name of the mode of access control in the state of a broker. Earlier releases and RocketMQ's brokers do not have it.
+// AccessControlKey is the name of the mode of access control in the state of a broker. RocketMQ's brokers do not have it.
 const AccessControlKey = "accessControl"
 
 // Values of AccessControlKey.
@@ -44,7 +44,7 @@ const (
 	AccessOff     = "off"
 )
 
-// Names of percentages of disk usage in the state of a broker, which follow from its settings. Earlier releases and RocketMQ's brokers do not
+// Names of percentages of disk usage in the state of a broker, which follow from its settings. RocketMQ's brokers do not
 // have them.
 const (
 	DiskWarningKey  = "diskWarningPercent"  // above it the broker logs a warning

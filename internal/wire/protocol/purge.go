@@ -34,7 +34,7 @@ type PlanPurgeHeader struct {
 	Topic string `header:"topic,required"`
 	// Before selects the messages that were stored before this time, in ms. nil selects all messages.
 	Before *int64 `header:"before"`
-	// Position selects the messages of an earlier PurgePlan, and replaces Before. Version 1.1 ignores it.
+	// Position selects the messages of an earlier PurgePlan, and replaces Before.
 	Position *int64 `header:"position"`
 }
 

@@ -61,9 +61,9 @@ type BrokerConsumeStatsHeader struct {
 	Committed bool `header:"committed,omitempty"` // asks for ConsumeStats.CommittedTps, for queues that are only readable, and for LMQ groups. Goddard only
 
 	// Changes asks for ConsumeStatsList.Changes. The body of the request then has the digests of the groups that the
-	// caller knows. RocketMQ and release 1.2 ignore both.
+	// caller knows. RocketMQ ignores both.
 	Changes bool `header:"goddardChanges,omitempty"`
-	// Waiting asks for ConsumeStats.WaitingMs instead of OffsetWrapper.LastTimestamp. RocketMQ and release 1.3 ignore it.
+	// Waiting asks for ConsumeStats.WaitingMs instead of OffsetWrapper.LastTimestamp. RocketMQ ignores it.
 	Waiting bool `header:"goddardWaiting,omitempty"`
 }
 

@@ -9,7 +9,7 @@ import (
 )
 
 // GetTopicContents asks a broker what it stores of many topics. The request has a TopicContentsHeader and a body from
-// JoinTopics, and is answered with TopicContents. Only Goddard has it, from after release 1.2.
+// JoinTopics, and is answered with TopicContents. Only Goddard has it.
 const GetTopicContents int32 = 901102
 
 // TopicContentsHeader is the header of GetTopicContents. It selects the parts that may have to be read from disk.

@@ -4,7 +4,7 @@
 package protocol
 
 // TopicListHeader has the fields that Goddard adds to GET_ALL_TOPIC_LIST_FROM_NAMESERVER (206) and
-// GET_TOPICS_BY_CLUSTER (224). RocketMQ and release 1.2 ignore them, and return all names.
+// GET_TOPICS_BY_CLUSTER (224). RocketMQ ignores them, and returns all names.
 type TopicListHeader struct {
 	// Layouts asks for TopicList.Layouts.
 	Layouts bool `header:"goddardLayouts,omitempty"`

@@ -315,7 +315,7 @@ func TestConfinedUserSeesItsOwnHistory(t *testing.T) {
 		}
 
 		actAs("clerk", "wrong")
-		if _, errOut, code := o.command(t.Context(), "status --from 1h"); code != 1 || strings.Contains(errOut, "earlier releases") {
+		if _, errOut, code := o.command(t.Context(), "status --from 1h"); code != 1 || strings.Contains(errOut, "keeps none") {
 			t.Errorf("with a wrong key: exit code %d, %s", code, errOut)
 		}
 

@@ -29,7 +29,7 @@ func (h *GroupHandler) Pause(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, err
 	}
 	if !req.Resume {
-		// An older release does not support pausing, so pausing is refused until the whole cluster has been upgraded.
+		// A Java broker does not support pausing, so pausing is refused until the whole cluster has been upgraded.
 		// h.check makes that decision, but it takes the settings of a group, not a request. So give it sample settings
 		// in which this member is paused. They are not stored.
 		if err := h.Check(protocol.NewSubscriptionGroupConfig(req.Group).WithPausedList(req.Member)); err != nil {

@@ -49,7 +49,7 @@ func (t *Table) setFence(site protocol.Site) error {
 	if err := t.d.State.StartRecording(); err != nil {
 		return err
 	}
-	if err := t.d.Format.Require(dataformat.Reversible); err != nil { // a replica of an older release would ignore the fence
+	if err := t.d.Format.Require(dataformat.Reversible); err != nil { // a Java slave would ignore the fence
 		return protocol.Errorf(protocol.SystemError, "%v", err)
 	}
 	next.FencedFor = site

@@ -5,8 +5,8 @@
 // setting enableNamespaces.
 //
 // A broker that starts with the setting stores it at the controllers, from where all other broker groups get it. A
-// broker that still differs from its cluster refuses the clients that name a namespace. So does a broker that a server
-// of version 1.0 could replace.
+// broker that still differs from its cluster refuses the clients that name a namespace. So does a broker that a Java
+// broker could replace.
 package isolation
 
 import (
@@ -35,7 +35,7 @@ type Deps struct {
 	Enabled func() bool
 	// Reported reports whether the name servers know a broker of this cluster that has the setting.
 	Reported func() bool
-	// Unfinished reports whether the upgrade from version 1.0 is known not to be finished.
+	// Unfinished reports whether the migration from RocketMQ is known not to be finished.
 	Unfinished func() bool
 	// Refresh has the results of Reported and Unfinished updated soon.
 	Refresh func()

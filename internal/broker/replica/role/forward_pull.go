@@ -11,7 +11,7 @@ import (
 )
 
 // forwardedSuspend is how long the master may hold a forwarded pull, in milliseconds. It is well below forwardTimeout.
-// Masters apply this limit themselves, except those of release 1.0.0.
+// Goddard's masters also apply this limit themselves.
 const forwardedSuspend = 1000
 
 func isPull(code int32) bool { return code == protocol.PullMessage || code == protocol.LitePullMessage }

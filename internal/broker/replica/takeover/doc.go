@@ -8,7 +8,7 @@
 // The type Queues implements the check, by comparing the offset ranges of the queues at the two brokers.
 // The type Waiting covers the messages that are in no such queue yet, such as timed ones.
 //
-// The master may be a Java broker or run an earlier release of Goddard. Queues sends only requests that these
+// The master may be a Java broker. Queues sends only requests that these
 // brokers also serve.
 //
 // RocketMQ has nothing like this package.

@@ -32,7 +32,7 @@
 //
 // Each broker of a broker group compacts its own log, independently of the others. No compaction state is replicated,
 // so a new master has nothing to take over. For the same reason, compaction works even if the other brokers of the
-// group are Java brokers or run an earlier release.
+// group are Java brokers.
 //
 // A replica can lack old messages of a queue, or have a damaged segment. It then reads the queue from the master. This
 // is called a fetch (fetch.go).

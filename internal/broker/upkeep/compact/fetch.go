@@ -176,7 +176,7 @@ func (s *source) read(ctx context.Context, h *protocol.ReadCompactedHeader) (hea
 	return head, records, err
 }
 
-// pull reads like a consumer, from a Java broker or an earlier release.
+// pull reads like a consumer, from a Java broker.
 func (s *source) pull(ctx context.Context, h *protocol.ReadCompactedHeader) (next int64, records []byte, err error) {
 	resp, err := s.master.Call(ctx, fetchTimeout, &remoting.Command{Code: protocol.PullMessage, Header: &protocol.PullRequest{
 		Group: []byte(protocol.GroupTools), Topic: []byte(h.Topic), QueueID: h.QueueID, QueueOffset: h.Offset, MaxMessages: readCount,
