@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
@@ -55,6 +56,11 @@ func testRequestsOfStrangers(t *testing.T) {
 		if resp.Code != protocol.ControllerInvalidRequest {
 			t.Errorf("a server that does not exist joins at %s: code %d %s", addr, resp.Code, resp.Remark)
 		}
+	}
+
+	tooOld := header.Of(&protocol.ControllerRaftHeader{ClusterID: "C", FromAddr: closed.Addr().String(), Format: dataformat.Full - 1})
+	if resp := call(servers[0].addr, &remoting.Command{Code: protocol.ControllerRaftMessage, Header: tooOld}); !strings.Contains(resp.Remark, "1.4.0 first") {
+		t.Errorf("a controller from before the previous release: code %d %s", resp.Code, resp.Remark)
 	}
 
 	for _, s := range servers {

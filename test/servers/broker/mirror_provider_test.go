@@ -7,10 +7,12 @@ package broker_test
 
 import (
 	"bytes"
+	"strings"
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/broker"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -41,6 +43,16 @@ func TestMirrorGetsOnlyConfirmedMessages(t *testing.T) {
 	log := master.success(protocol.ReadForMirror, ext{"part": protocol.MirrorLog, "offset": 0, "size": h.Written}).Body
 	if h.Confirmed > int64(at) || len(log) > at || !bytes.Contains(log, []byte("replicated")) {
 		t.Errorf("the unconfirmed message is at %d; a mirror is told %d, and gets %d bytes", at, h.Confirmed, len(log))
+	}
+}
+
+func TestMirrorFromBeforeThePreviousReleaseIsRefused(t *testing.T) {
+	t.Parallel()
+	r := start(t)
+	r.success(protocol.ReadForMirror, ext{"part": protocol.MirrorRange, protocol.FormatKey: dataformat.Full})
+	a := r.call(protocol.ReadForMirror, ext{"part": protocol.MirrorRange, protocol.FormatKey: dataformat.Full - 1})
+	if a.Code == protocol.Success || !strings.Contains(a.Remark, "upgrade the cluster to 1.4.0 first") {
+		t.Errorf("got %s %q", protocol.ResponseName(a.Code), a.Remark)
 	}
 }
 
