@@ -3,25 +3,16 @@
 
 package filter
 
-// Check returns an error if a consumer should not subscribe with the expression. The error is a *SyntaxError. Check is
-// stricter than Compile, which accepts everything that RocketMQ accepts: for example, "foo(a) = 5" is the condition foo,
-// which matches no message, followed by ignored text. Check also rejects
-//
-//   - text after the complete expression,
-//   - a property as a condition: its value is a string, which is never true,
-//   - comparisons of a condition with a value, as in "(a > 5) = 1",
-//   - constants that make the expression false.
+// Check returns an error if a consumer should not subscribe with the expression. The error is a *SyntaxError. Unlike
+// Compile, it also refuses a condition that no message can fulfil, such as "1 = 2".
 func Check(source string) error {
 	_, err := parseExpression(source, true)
 	return err
 }
 
-// checkCast rejects a property that is used as a condition.
-func (p *parser) checkCast(x operand) error {
-	switch {
-	case !p.strict:
-		return nil
-	case p.tok.kind == tokOpen || p.tok.kind == tokName:
+// refuseProperty returns the error for a property that is used as a condition.
+func (p *parser) refuseProperty(x operand) error {
+	if p.tok.kind == tokOpen || p.tok.kind == tokName {
 		return p.unexpected("a comparison")
 	}
 	name := p.source[x.start:x.end]
@@ -45,8 +36,6 @@ func (p *parser) afterNot(x operand) bool {
 func (p *parser) checkEqual(left, right operand) error {
 	const hint = "compare a condition with TRUE, FALSE or another condition, and write it on the right of a property"
 	switch {
-	case !p.strict:
-		return nil
 	case left.boolean() && !right.boolean():
 		return p.refuseOperand(right, "a condition", hint)
 	case right.boolean() && left.numeric():
@@ -60,7 +49,7 @@ func (n *node) numeric() bool { return n.op == opNegate || n.op == opConstant &&
 
 // checkNegate rejects a sign before anything but a number: the result would be null.
 func (p *parser) checkNegate(x operand) error {
-	if !p.strict || x.numeric() {
+	if x.numeric() {
 		return nil
 	}
 	return p.refuseOperand(x, "a number after the sign", "there is no arithmetic")

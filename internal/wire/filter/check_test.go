@@ -55,24 +55,6 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// The check refuses none of the examples that match a message as they were meant.
-func TestCheckAcceptsWhatMatches(t *testing.T) {
-	t.Parallel()
-	oddities := map[string]bool{ // match something, but not what a reader expects
-		"NOT a": true, "a = 1 garbage": true, "(a = 1)) and b = 2": true, "a = 1 -- tail": true, "a = 007": true,
-		"a = 0L": true, "a = 1 or b = 2 or c": true,
-	}
-	for _, tt := range examples {
-		matches := false
-		for _, x := range tt.results {
-			matches = matches || x.want == True
-		}
-		if err := Check(tt.expression); err != nil && matches && !oddities[tt.expression] {
-			t.Errorf("%s: %v", tt.expression, err)
-		}
-	}
-}
-
 func TestMaxCost(t *testing.T) {
 	t.Parallel()
 	list := func(condition string, n int) string { return strings.Repeat(condition+" OR ", n-1) + condition }

@@ -11,10 +11,10 @@
 // "failed". For example, "price > 3" is null if the property "price" is missing. It is "failed" if the property is a
 // word, because a word cannot be compared with a number.
 //
-// The grammar and the results are identical to RocketMQ's, including these oddities:
-//   - "NOT a = b" means "(NOT a) = b".
-//   - Text after a complete expression is ignored.
-//   - "a = 3" has the result "failed" if the property "a" is "3.0", because "3.0" is not an integer.
+// The grammar and the results are those of RocketMQ, except where it would skip messages by mistake:
+//   - An expression that is not understood as a whole is refused. See Compile.
+//   - Numbers compare by value. RocketMQ fails on "a > 3" if the property "a" is "3.5".
+//   - A comparison that fails does not overrule the operand that decides an AND or an OR.
 //
 // Unlike RocketMQ, this package limits the length of an expression, its depth of nesting, and the work of evaluating
 // it. It also limits the number of cached expressions.

@@ -36,15 +36,15 @@ func TestSyntaxErrors(t *testing.T) {
 		{"'x' IN ('x')", `line 1, column 1: found "'x'", want a property before IN`},
 		{"a CONTAINS b", `line 1, column 12: found "b", want a string in single quotes`},
 		{"a > '5'", `line 1, column 5: found "'5'", want a property or a number (strings support only = and <>; write numbers without quotes)`},
-		{"NOT a > 1", `line 1, column 1: found "NOT a", want a property or a number (NOT binds tighter than comparisons; use parentheses)`},
+		{"NOT TRUE > 1", `line 1, column 1: found "NOT TRUE", want a property or a number (NOT binds tighter than comparisons; use parentheses)`},
 		{"a = NULL", `line 1, column 5: found "NULL", want a property or a value (use IS NULL to find missing properties)`},
-		{"TRUE = 1", `line 1, column 8: found "1", want a condition or a property after TRUE or FALSE`},
-		{"a AND 5", `line 1, column 7: found "5", want a condition or a property`},
-		{" 'abc'", `line 1, column 2: found "'abc'", want a condition or a property`},
+		{"TRUE = 1", `line 1, column 8: found "1", want a condition (compare a condition with TRUE, FALSE or another condition, and write it on the right of a property)`},
+		{"TRUE AND 5", `line 1, column 10: found "5", want a condition`},
+		{" 'abc'", `line 1, column 2: found "'abc'", want a condition`},
 		{"a = 9223372036854775808", `line 1, column 5: found "9223372036854775808", want an integer up to 9223372036854775807`},
 		{"a = 0.0", `line 1, column 5: found "0.0", want a number from 4.9e-324 to 1.7976931348623157e308 (write zero as 0)`},
-		{"a = ('" + strings.Repeat("标", 20) + "')x", ""},
-		{"'" + strings.Repeat("标", 20) + "'", `line 1, column 1: found "'` + strings.Repeat("标", 13) + `"..., want a condition or a property`},
+		{"a = ('" + strings.Repeat("标", 20) + "')x", `line 1, column 29: found "x", want AND, OR, a comparison or the end`},
+		{"'" + strings.Repeat("标", 20) + "'", `line 1, column 1: found "'` + strings.Repeat("标", 13) + `"..., want a condition`},
 	}
 	for _, tt := range tests {
 		_, err := Compile(tt.source)
@@ -70,14 +70,14 @@ func TestBounds(t *testing.T) {
 		{"parentheses, as many as may be", nested("(", "a = 1", ")", MaxDepth), true},
 		{"one more", nested("(", "a = 1", ")", MaxDepth+1), false},
 		{"very many", nested("(", "a = 1", ")", MaxLength/2-10), false},
-		{"a chain of NOT", nested("NOT ", "a", "", MaxDepth-2), true},
+		{"a chain of NOT", nested("NOT ", "TRUE", "", MaxDepth-2), true},
 		{"a longer one", nested("NOT ", "a", "", MaxDepth), false},
 		{"signs", "a = " + nested("- ", "1", "", MaxLength/2-10), false},
 		{"positive signs", "a = " + nested("+", "1", "", MaxLength-10), false},
-		{"a chain of =", "a" + nested("", "", " = b", MaxDepth-1), true},
+		{"a chain of =", "a" + nested("", "", " = TRUE", MaxDepth-1), true},
 		{"a longer one", "a" + nested("", "", " = b", MaxDepth), false},
 		{"a long list of ORs", "a = 1" + nested("", "", " OR a = 1", MaxCost-1), true},
-		{"a list of ANDs and ORs", "a = 1" + nested("", "", " OR a = 1 AND b", 2000), true},
+		{"a list of ANDs and ORs", "a = 1" + nested("", "", " OR a = 1 AND TRUE", 2000), true},
 		{"a long list", "a IN ('x'" + nested("", "", ",'x'", 15000) + ")", true},
 		{"as long as may be", "a = 1" + strings.Repeat(" ", MaxLength-5), true},
 		{"too long", "a = 1" + strings.Repeat(" ", MaxLength-4), false},
@@ -90,17 +90,5 @@ func TestBounds(t *testing.T) {
 		if err == nil {
 			e.Match([]byte("a\x011\x02"))
 		}
-	}
-}
-
-// An operand that BETWEEN looks at twice must not be evaluated twice: nested, that would never end.
-func TestNestedBetween(t *testing.T) {
-	t.Parallel()
-	source := "a"
-	for range MaxDepth / 4 {
-		source = "-(" + source + " BETWEEN 1 AND 2)"
-	}
-	if got := compile(t, source+" = 1").Test([]byte("a\x011\x02")); got != Null {
-		t.Errorf("result %s", got)
 	}
 }

@@ -5,9 +5,7 @@ package filter
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
-	"math"
 )
 
 // evaluation is the state of one evaluation of an expression.
@@ -22,21 +20,15 @@ type failure struct {
 	left, right value
 }
 
-var kindNames = [...]string{
-	kindBoolean: "a boolean", kindInt32: "an integer of 32 bits", kindInt64: "an integer of 64 bits", kindFloat: "a number",
-}
-
 func (f *failure) reason() string {
 	l, r := f.left, f.right
 	switch {
-	case l.kind == kindText && r.number():
-		return fmt.Sprintf("%s is not %s", quote(string(l.text)), kindNames[r.kind])
-	case l.number() && r.kind == kindText:
-		return fmt.Sprintf("%s is not %s", quote(string(r.text)), kindNames[l.kind])
-	case l.kind == kindText && r.kind == kindText:
-		return fmt.Sprintf("%s and %s are not both numbers", quote(string(l.text)), quote(string(r.text)))
+	case r.number():
+		return quote(string(l.text)) + " is not a number"
+	case l.number():
+		return quote(string(r.text)) + " is not a number"
 	}
-	return "a boolean on the left cannot be compared with a string"
+	return fmt.Sprintf("%s and %s are not both numbers", quote(string(l.text)), quote(string(r.text)))
 }
 
 func (r *evaluation) fail(n *node, left, right value) Result {
@@ -97,11 +89,6 @@ func (r *evaluation) test(n *node) Result {
 			return Null
 		}
 		return resultOf(n.in.has(b) == (n.op == opIn))
-	case opCast:
-		if r.values[n.left.slot] == nil {
-			return Null
-		}
-		return False // a string is never true
 	case opIsNull, opIsNotNull:
 		left := r.value(n.left)
 		if left.kind == kindFailed {
@@ -136,16 +123,16 @@ func not(r Result) Result {
 	return r
 }
 
-// list returns the result of AND or OR: decides if an operand has this result, otherwise Null if an operand is Null,
-// otherwise other.
+// list returns the result of AND or OR: decides if an operand has this result. Otherwise it is the first of Failed, Null
+// and other that an operand has.
 func (r *evaluation) list(n *node, other, decides Result) Result {
 	result := other
 	for _, o := range n.operands {
-		switch got := r.test(o); got {
-		case decides, Failed:
+		switch got := r.test(o); {
+		case got == decides:
 			return got
-		case Null:
-			result = Null
+		case got != other && result != Failed:
+			result = got
 		}
 	}
 	return result
@@ -157,27 +144,15 @@ func (r *evaluation) direct(n *node) Result {
 	if b == nil {
 		return Null
 	}
-	order, ok := 0, true
-	switch c := &n.right.constant; c.kind {
-	case kindText:
+	c := &n.right.constant
+	if c.kind == kindText {
 		return resultOf(bytes.Equal(b, c.text) == (n.op == opEqual))
-	case kindFloat:
-		var f float64
-		f, ok = parseFloat(b)
-		order = compareFloats(f, c.float())
-	case kindInt32, kindInt64:
-		largest := uint64(math.MaxInt32)
-		if c.kind == kindInt64 {
-			largest = math.MaxInt64
-		}
-		var i int64
-		i, ok = parseInteger(b, largest)
-		order = cmp.Compare(i, c.integer())
 	}
+	number, ok := numberOf(b)
 	if !ok {
-		return r.fail(n, textValue(b), n.right.constant)
+		return r.fail(n, textValue(b), *c)
 	}
-	return orderResult(n.op, order)
+	return orderResult(n.op, compareNumbers(number, *c))
 }
 
 // orderResult returns the result of a comparison operator for operands in the given order.
@@ -245,9 +220,9 @@ func (r *evaluation) order(n *node, o op, left value, right *node) Result {
 // orderOf is like compare for <, <=, > and >=, which compare two strings as numbers.
 func orderOf(l, r value) (order int, ok bool) {
 	if l.kind == kindText && r.kind == kindText {
-		lf, lok := parseFloat(l.text)
-		rf, rok := parseFloat(r.text)
-		return compareFloats(lf, rf), lok && rok
+		left, leftOK := numberOf(l.text)
+		right, rightOK := numberOf(r.text)
+		return compareNumbers(left, right), leftOK && rightOK
 	}
 	order, _, ok = compare(l, r)
 	return order, ok

@@ -30,7 +30,6 @@ func (r Result) String() string { return resultNames[r] }
 // Expr is a compiled SQL92 expression. It is immutable and safe for concurrent use.
 type Expr struct {
 	source  string
-	read    int // length of the expression; the rest of source is ignored
 	cost    int
 	root    *node
 	names   []string          // distinct names of the properties
@@ -40,8 +39,12 @@ type Expr struct {
 // fewNames is the number of properties up to which names are searched linearly and values are kept on the stack.
 const fewNames = 8
 
-// Compile compiles an SQL92 expression. The error is a *SyntaxError. As in RocketMQ, text after a complete expression is
-// ignored: see Unread.
+// Compile compiles an SQL92 expression. The error is a *SyntaxError. It also refuses these mistakes, which RocketMQ
+// accepts and reads in a way that nobody means:
+//   - text after the complete expression, as in "a LIKE 'x%'",
+//   - a property as a condition, as in "NOT a = 1", because a string is never true,
+//   - the comparison of a condition with a value, as in "(a > 5) = 1",
+//   - a sign before a property.
 func Compile(source string) (*Expr, error) { return parseExpression(source, false) }
 
 func parseExpression(source string, strict bool) (*Expr, error) {
@@ -49,11 +52,11 @@ func parseExpression(source string, strict bool) (*Expr, error) {
 		return nil, newSyntaxError(source[:MaxLength], MaxLength, MaxLength, fmt.Sprintf("at most %d bytes", MaxLength), "")
 	}
 	p := parser{lexer: lexer{source: source}, slots: map[string]uint16{}, strict: strict}
-	root, read, err := p.parse()
+	root, err := p.parse()
 	if err != nil {
 		return nil, err
 	}
-	e := &Expr{source: source, read: read, cost: p.cost, root: root, names: p.names}
+	e := &Expr{source: source, cost: p.cost, root: root, names: p.names}
 	if len(e.names) > fewNames {
 		e.indexes = p.slots
 	}
@@ -66,9 +69,6 @@ func (e *Expr) Source() string { return e.source }
 // Cost returns the number of conditions, at most MaxCost. The evaluation of a condition takes some nanoseconds, or up to
 // some microseconds for very long property values.
 func (e *Expr) Cost() int { return e.cost }
-
-// Unread returns the ignored text after the complete expression. It usually indicates a mistake.
-func (e *Expr) Unread() string { return e.source[e.read:] }
 
 // String returns an equivalent expression with all parentheses.
 func (e *Expr) String() string { return e.print(e.root) }

@@ -34,14 +34,12 @@ func FuzzCompile(f *testing.F) {
 			if se := err.(*SyntaxError); se.Line < 1 || se.Column < 1 || se.Column > 1+utf8.RuneCountInString(source) || se.Want == "" {
 				t.Fatalf("%q: check %+v", source, se)
 			}
-		} else if e.Unread() != "" || e.root.op == opCast {
-			t.Fatalf("%q passes the check", source)
 		}
 		printed := e.String()
 		again, err := Compile(printed)
 		switch {
 		case err == nil:
-			if !again.root.equal(e.root) || again.Unread() != "" || again.String() != printed {
+			if !again.root.equal(e.root) || again.String() != printed {
 				t.Fatalf("%q is printed as %q, which is another expression", source, printed)
 			}
 		case len(printed) <= MaxLength && e.root.depth <= MaxDepth/2: // parentheses are added
@@ -69,8 +67,8 @@ func FuzzCheckTags(f *testing.F) {
 	})
 }
 
-// FuzzNumbers: no panic; blanks around a number change nothing; what is an integer of both sizes, or an integer and a
-// float, is the same number.
+// FuzzNumbers: no panic; blanks around a number change nothing; what is both an integer and a float is
+// the same number.
 func FuzzNumbers(f *testing.F) {
 	for _, s := range []string{"", "0", "-0", "+5", "1e3", "0x1p3", "NaN", "Infinity", " 1.5d\t", "2147483648", "٣", "1_0", "0x.8p1f", "--1"} {
 		f.Add([]byte(s))
@@ -79,20 +77,13 @@ func FuzzNumbers(f *testing.F) {
 		if len(b) > maxNumberText-2 {
 			return
 		}
-		i, ok32 := parseInteger(b, 1<<31-1)
-		if ok32 && int64(int32(i)) != i {
-			t.Fatalf("%q is an integer of 32 bits: %d", b, i)
-		}
-		j, ok64 := parseInteger(b, 1<<63-1)
-		if ok32 && (!ok64 || i != j) {
-			t.Fatalf("%q is %d in 32 bits, %d %t in 64", b, i, j, ok64)
-		}
+		j, ok64 := parseInteger(b)
 		x, okFloat := parseFloat(b)
 		if ok64 && okFloat && float64(j) != x {
 			t.Fatalf("%q is %d and %v", b, j, x)
 		}
 		y, okBlanks := parseFloat(append([]byte("\t "), append(b, ' ')...))
-		if okFloat != okBlanks || okFloat && compareFloats(x, y) != 0 {
+		if okFloat != okBlanks || okFloat && x != y {
 			t.Fatalf("%q is %v %t, with blanks %v %t", b, x, okFloat, y, okBlanks)
 		}
 	})

@@ -19,7 +19,6 @@ const (
 
 	// The following operations return true, false or null.
 
-	opCast      // left, a property that is used as a condition; it is never true
 	opNot       // of left
 	opAnd       // of all operands
 	opOr        // of all operands
@@ -105,7 +104,7 @@ func (n *node) isDirect() bool {
 
 // boolean reports whether the node's value is always true, false or null.
 func (n *node) boolean() bool {
-	return n.op >= opCast || n.op == opConstant && (n.constant.kind == kindNull || n.constant.kind == kindBoolean)
+	return n.op >= opNot || n.op == opConstant && (n.constant.kind == kindNull || n.constant.kind == kindBoolean)
 }
 
 // operators contains the text of binary and postfix operators.
@@ -124,9 +123,6 @@ func (n *node) print(b *strings.Builder, names []string) {
 		return
 	case opProperty:
 		b.WriteString(names[n.slot])
-		return
-	case opCast:
-		n.left.print(b, names)
 		return
 	}
 	b.WriteByte('(')
@@ -194,7 +190,7 @@ func (v value) literal() string {
 			return "TRUE"
 		}
 		return "FALSE"
-	case kindInt32, kindInt64:
+	case kindInteger:
 		return strconv.FormatInt(v.integer(), 10)
 	case kindFloat:
 		s := strconv.FormatFloat(v.float(), 'g', -1, 64)

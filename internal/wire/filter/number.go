@@ -16,9 +16,8 @@ import (
 // comparisons with a value of 32 KiB would take 0.1 s per message.
 const maxNumberText = 512
 
-// parseInteger works like Java's Integer.valueOf and Long.valueOf: an optional sign and digits of any script. largest is the
-// largest value of the type; the smallest is -largest-1.
-func parseInteger(b []byte, largest uint64) (int64, bool) {
+// parseInteger works like Java's Long.valueOf: it accepts an optional sign, and digits of any script.
+func parseInteger(b []byte) (int64, bool) {
 	if len(b) > maxNumberText {
 		return 0, false
 	}
@@ -30,6 +29,7 @@ func parseInteger(b []byte, largest uint64) (int64, bool) {
 	if len(b) == 0 {
 		return 0, false
 	}
+	largest := uint64(math.MaxInt64)
 	if negative {
 		largest++
 	}
@@ -69,7 +69,7 @@ func digitValue(b []byte) (value uint64, size int) {
 }
 
 // parseFloat works like Java's Double.valueOf. It accepts surrounding white space, decimal and hexadecimal numbers with an
-// optional suffix d or f, NaN and Infinity. Numbers that are too large become infinite, and those that are too small 0.
+// optional suffix d or f, and Infinity, but not NaN. Numbers that are too large become infinite, and those that are too small 0.
 func parseFloat(b []byte) (float64, bool) {
 	if len(b) > maxNumberText {
 		return 0, false
@@ -87,11 +87,7 @@ func parseFloat(b []byte) (float64, bool) {
 	if b[0] == '+' || b[0] == '-' {
 		digits = b[1:]
 	}
-	switch string(digits) {
-	case "NaN":
-		return math.NaN(), true
-	case "Infinity":
-	default:
+	if string(digits) != "Infinity" {
 		n := floatLength(digits)
 		if n == 0 {
 			return 0, false

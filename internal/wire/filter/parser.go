@@ -32,7 +32,7 @@ const searchCost = 16
 // position of the error.
 const (
 	wantOperand   = `a property, a value, NOT or "("`
-	wantCondition = "a condition or a property"
+	wantCondition = "a condition"
 	wantText      = "a string in single quotes"
 	wantMore      = "AND, OR, a comparison or the end"
 )
@@ -59,9 +59,7 @@ type parser struct {
 	depth int
 	// cost estimates the work of evaluating the part of the expression that was parsed so far. MaxCost limits it.
 	cost int
-	// strict is true if the parser refuses expressions that RocketMQ accepts but that are probably mistakes. An example
-	// is text after the end of the expression. The function Check is strict. Compile is not, because a broker must
-	// accept every filter that RocketMQ accepts.
+	// strict is true if the parser also refuses conditions that no message can fulfil. See Check.
 	strict bool
 	names  []string
 	slots  map[string]uint16
@@ -73,26 +71,23 @@ type operand struct {
 	start, end int
 }
 
-// parse returns the syntax tree, and the position in the source text at which the expression ends.
-func (p *parser) parse() (*node, int, error) {
+// parse returns the syntax tree.
+func (p *parser) parse() (*node, error) {
 	if err := p.advance(); err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	x, err := p.or()
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
-	if p.strict && p.tok.kind != tokEnd {
-		return nil, 0, p.unexpected(wantMore)
+	if p.tok.kind != tokEnd {
+		return nil, p.unexpected(wantMore)
 	}
 	root, err := p.condition(x)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
-	if err := p.checkConstant(x); err != nil {
-		return nil, 0, err
-	}
-	return root, p.tok.start, nil
+	return root, p.checkConstant(x)
 }
 
 func (p *parser) advance() error {
@@ -258,10 +253,7 @@ func (p *parser) condition(x operand) (*node, error) {
 	case x.boolean():
 		return x.node, nil
 	case x.op == opProperty:
-		if err := p.checkCast(x); err != nil {
-			return nil, err
-		}
-		return &node{op: opCast, left: x.node, depth: x.depth + 1}, nil
+		return nil, p.refuseProperty(x)
 	}
 	return nil, p.refuseOperand(x, wantCondition, "")
 }
@@ -295,9 +287,6 @@ func (p *parser) equal(left operand, o op) (operand, error) {
 		if x.op == opConstant && x.constant.kind == kindNull {
 			return left, p.refuseOperand(x, "a property or a value", "use IS NULL to find missing properties")
 		}
-	}
-	if left.op == opConstant && left.boolean() && right.op == opConstant && !right.boolean() {
-		return left, p.refuseOperand(right, "a condition or a property after TRUE or FALSE", "")
 	}
 	if err := p.checkEqual(left, right); err != nil {
 		return left, err

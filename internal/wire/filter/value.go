@@ -15,8 +15,7 @@ type kind uint8
 const (
 	kindNull kind = iota
 	kindBoolean
-	kindInt32 // an integer literal of 32 bits: values compared with it must also have 32 bits
-	kindInt64
+	kindInteger
 	kindFloat
 	kindText
 	kindFailed // the evaluation failed
@@ -36,21 +35,14 @@ func booleanValue(b bool) value {
 	return value{kind: kindBoolean}
 }
 
-// integerValue returns i as a value of the smallest possible kind.
-func integerValue(i int64) value {
-	if int64(int32(i)) == i {
-		return value{kind: kindInt32, bits: uint64(i)}
-	}
-	return value{kind: kindInt64, bits: uint64(i)}
-}
-
+func integerValue(i int64) value { return value{kind: kindInteger, bits: uint64(i)} }
 func floatValue(f float64) value { return value{kind: kindFloat, bits: math.Float64bits(f)} }
 func textValue(b []byte) value   { return value{kind: kindText, text: b} }
 
 func (v value) boolean() bool  { return v.bits != 0 }
 func (v value) integer() int64 { return int64(v.bits) }
 func (v value) float() float64 { return math.Float64frombits(v.bits) }
-func (v value) number() bool   { return v.kind >= kindInt32 && v.kind <= kindFloat }
+func (v value) number() bool   { return v.kind == kindInteger || v.kind == kindFloat }
 
 // widened returns a number as a float.
 func (v value) widened() float64 {
@@ -60,18 +52,12 @@ func (v value) widened() float64 {
 	return float64(v.integer())
 }
 
-// negated returns -v, and null if v is not a number. Literals are not negative, so the result cannot overflow.
+// negated returns -v for a number. Literals are not negative, so the result cannot overflow.
 func (v value) negated() value {
-	switch v.kind {
-	case kindInt32, kindInt64:
-		v.bits = -v.bits
-		return v
-	case kindFloat:
+	if v.kind == kindFloat {
 		return floatValue(-v.float())
-	case kindFailed:
-		return v
 	}
-	return value{}
+	return integerValue(-v.integer())
 }
 
 // same reports whether two values have the same kind and the same bits.
@@ -86,63 +72,38 @@ func compare(l, r value) (order int, comparable, ok bool) {
 	case l.kind == kindText && r.kind == kindText:
 		return bytes.Compare(l.text, r.text), true, true
 	case l.kind == kindText && r.number():
-		if l, ok = l.as(r.kind); !ok {
+		if l, ok = numberOf(l.text); !ok {
 			return 0, false, false
 		}
 	case l.number() && r.kind == kindText:
-		if r, ok = r.as(l.kind); !ok {
+		if r, ok = numberOf(r.text); !ok {
 			return 0, false, false
 		}
 	case l.kind == kindText && r.kind == kindBoolean:
 		l = booleanValue(bytes.EqualFold(l.text, []byte("true")))
-	case l.kind == kindBoolean && r.kind == kindText:
-		return 0, false, false // RocketMQ casts in the wrong direction
 	}
 	switch {
 	case l.kind == kindBoolean && r.kind == kindBoolean:
 		return cmp.Compare(l.bits, r.bits), true, true
 	case !l.number() || !r.number():
 		return 0, false, true
-	case l.kind == kindFloat || r.kind == kindFloat:
-		return compareFloats(l.widened(), r.widened()), true, true
 	}
-	return cmp.Compare(l.integer(), r.integer()), true, true
+	return compareNumbers(l, r), true, true
 }
 
-// compareFloats works like Java's Double.compareTo: NaN is the largest value and equal to itself, and -0 is less than 0.
-func compareFloats(l, r float64) int {
-	switch {
-	case l < r:
-		return -1
-	case l > r:
-		return 1
-	case l == r && l != 0:
-		return 0
+// compareNumbers compares two numbers by value. Two integers are compared exactly, also beyond the precision of a float.
+func compareNumbers(l, r value) int {
+	if l.kind == kindInteger && r.kind == kindInteger {
+		return cmp.Compare(l.integer(), r.integer())
 	}
-	return cmp.Compare(rank(l), rank(r))
+	return cmp.Compare(l.widened(), r.widened())
 }
 
-// rank returns the order of equal or unordered numbers: -0, then others, then NaN.
-func rank(f float64) int {
-	switch {
-	case f != f:
-		return 2
-	case f == 0 && math.Signbit(f):
-		return 0
+// numberOf converts a string to a number, and reports whether it is one.
+func numberOf(text []byte) (value, bool) {
+	if i, ok := parseInteger(text); ok {
+		return integerValue(i), true
 	}
-	return 1
-}
-
-// as converts a string to a number of the given kind.
-func (v value) as(k kind) (value, bool) {
-	switch k {
-	case kindInt32:
-		i, ok := parseInteger(v.text, math.MaxInt32)
-		return value{kind: k, bits: uint64(i)}, ok
-	case kindInt64:
-		i, ok := parseInteger(v.text, math.MaxInt64)
-		return value{kind: k, bits: uint64(i)}, ok
-	}
-	f, ok := parseFloat(v.text)
+	f, ok := parseFloat(text)
 	return floatValue(f), ok
 }

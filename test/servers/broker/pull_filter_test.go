@@ -286,9 +286,9 @@ func TestFilterFailuresAreLogged(t *testing.T) {
 	t.Parallel()
 	r := start(t, filtering)
 	topic, group := r.topic(), r.group()
-	r.fillWith(topic, "a=5.5", "a=x", "a=6")
+	r.fillWith(topic, "a=5,5", "a=x", "a=5.5")
 	for range 3 {
-		if got := r.pull(topic, group, 0, sql("a > 5")).bodies(); got != "a=6" {
+		if got := r.pull(topic, group, 0, sql("a > 5")).bodies(); got != "a=5.5" {
 			t.Fatalf("messages %q", got)
 		}
 	}
@@ -296,7 +296,7 @@ func TestFilterFailuresAreLogged(t *testing.T) {
 		t.Errorf("%v failures counted", n)
 	}
 	log := r.log.String()
-	if strings.Count(log, "cannot be evaluated") != 1 || !strings.Contains(log, `\"5.5\" is not an integer of 32 bits`) || !strings.Contains(log, group) {
+	if strings.Count(log, "cannot be evaluated") != 1 || !strings.Contains(log, `\"5,5\" is not a number`) || !strings.Contains(log, group) {
 		t.Error("the log does not say it once")
 	}
 }

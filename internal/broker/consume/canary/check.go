@@ -134,11 +134,8 @@ func (s *Service) checkRule(c *group.Config) error {
 		return nil
 	}
 	expr, err := s.d.Compile(text)
-	switch {
-	case err != nil:
+	if err != nil {
 		return refusef("the filter of lane %s is no valid SQL92 expression: %v", c.GroupName, err)
-	case strings.TrimSpace(expr.Unread()) != "":
-		return refusef("the filter of lane %s has text behind its expression: %.100q", c.GroupName, expr.Unread())
 	}
 	if err := protocol.CheckLaneConditions(expr.Cost()); err != nil {
 		return refusef("lane %s: %v", c.GroupName, err)

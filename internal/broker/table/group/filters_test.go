@@ -135,11 +135,11 @@ func TestFiltersThatDoNotCompile(t *testing.T) {
 	w.subscribe("G", "T:SQL92:9:a > 1 && b")
 	w.is("")
 	w.subscribe("G", "T:SQL92:10:a > 1 garbage")
-	w.is("(a > 1) v10")
+	w.is("")
 }
 
-// Clients of RocketMQ may subscribe with whatever its brokers accept. What was hardly meant like that is logged once for
-// each group, topic and expression.
+// A filter that is refused, or was hardly meant like that, is logged once for each
+// group, topic and expression.
 func TestWarningsAboutFilters(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct{ subscription, warning string }{
@@ -147,6 +147,7 @@ func TestWarningsAboutFilters(t *testing.T) {
 		{"T:SQL92:1:a > 1 garbage", `found \"garbage\"`},
 		{"T:SQL92:1:NOT a = 1", "NOT binds tighter"},
 		{"T:SQL92:1:TagA || TagB", "a list of tags is not an SQL92 expression"},
+		{"T:SQL92:1:1 = 2", "never true"},
 		{"T:TAG:1:a > 1", "this is an SQL92 expression"},
 		{"T:TAG:1:a | b", `want \"||\" between tags`},
 		{"T:TAG:1:*||x", "cannot be combined with tags"},
