@@ -28,6 +28,7 @@ func (b *Broker) newSender() *produce.Sender {
 	return produce.New(produce.Deps{
 		Settings:     brokerconfig.Derived(b.shares, sendSettings),
 		Role:         b.role,
+		Format:       b.format,
 		Topics:       b.topics,
 		Groups:       b.groups,
 		Members:      b.members,

@@ -19,8 +19,8 @@ var errBatchTooLarge = errors.New("batch is too large")
 
 // prepareBatch checks a batch of messages, and prepares s.message for storing it.
 //
-// As in RocketMQ, the broker ignores the delay levels and transaction flags of the individual messages, and adds no
-// properties of its own to them.
+// As in RocketMQ, the broker ignores the transaction flags of the individual messages, and adds no properties of its own
+// to them.
 func (h *Sender) prepareBatch(s *sending, t *topic.Config) error {
 	p := &s.sent
 	m := &s.message
@@ -51,6 +51,9 @@ func (h *Sender) prepareBatch(s *sending, t *topic.Config) error {
 	if len(m.Body) == 0 {
 		return errNoMessageBody
 	}
+	if h.delaysBatch(s) {
+		return errDelayedBatch
+	}
 	// Copy some properties from the request's header to each message, such as the producer's trace context.
 	s.shareProperties()
 	limit := s.cfg.Store.BodyLimit()
@@ -74,6 +77,45 @@ func (h *Sender) prepareBatch(s *sending, t *topic.Config) error {
 	}
 	s.uniqueID = append(s.uniqueID[:0], p.unique...)
 	return nil
+}
+
+var errDelayedBatch = &protocol.Error{
+	Code:   protocol.MessageIllegal,
+	Remark: "a batch cannot have delayed or timed messages: send each of them on its own",
+}
+
+// delaysBatch reports whether a batch or one of its messages asks for a later delivery. It leaves a malformed batch
+// to the other checks.
+func (h *Sender) delaysBatch(s *sending) bool {
+	if h.asksToWait(&s.sent) {
+		return true
+	}
+	err := message.EachBatchItem(s.message.Body, func(it message.BatchItem) error {
+		var p sentProperties
+		message.EachProperty(it.Properties, func(name, value []byte) bool {
+			p.set(name, value)
+			return true
+		})
+		if h.asksToWait(&p) {
+			return errDelayedBatch
+		}
+		return nil
+	})
+	return err == error(errDelayedBatch)
+}
+
+// asksToWait reports whether a message has a delay level, or a delivery time that has not passed. A value that is no
+// number counts, too.
+func (h *Sender) asksToWait(p *sentProperties) bool {
+	if level, err := p.delayLevel(); err != nil || level > 0 {
+		return true
+	}
+	if !p.timed() {
+		return false
+	}
+	now := h.d.Timers.Now().UnixMilli()
+	due, err := p.deliverAt(now)
+	return err != nil || due > now
 }
 
 // recordOverhead is the maximum number of bytes that a record needs in addition to its topic, body and properties. The

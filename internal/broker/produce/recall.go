@@ -86,6 +86,13 @@ func (h *Sender) CancelTimer(ctx context.Context, req *protocol.RecallMessageHea
 	}
 	c := h.d.Settings()
 	err = h.d.Timers.Cancel(ctx, handle, req.ProducerGroup, h.cancellationFrom(from.Addr))
+	if errors.Is(err, timer.ErrNotFound) {
+		if h.d.Transactions.Postpones(handle.Topic, handle.ID) {
+			return nil, protocol.Errorf(protocol.SystemError, "recall failed, the transaction of the message is not decided yet")
+		}
+		// The transaction may have been committed since the first attempt.
+		err = h.d.Timers.Cancel(ctx, handle, req.ProducerGroup, h.cancellationFrom(from.Addr))
+	}
 	a := &protocol.RecallMessageResponse{MsgID: handle.ID, Region: c.RegionID}
 	switch wait := handle.DeliverAt - h.d.Timers.Now().UnixMilli(); {
 	case err == nil:

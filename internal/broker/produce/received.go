@@ -169,7 +169,9 @@ func (s *sending) pastDelays(properties []byte) []string {
 		// A message with a delay level is stored without a delivery time, so the level is the older of the two.
 		return append(past, message.PropDelay)
 	case protocol.WithoutNamespace(string(topic)) == protocol.WithoutNamespace(s.topic.TopicName):
-		return slices.DeleteFunc(past, func(name string) bool { return name != message.PropTimerDeliverMs })
+		return slices.DeleteFunc(past, func(name string) bool {
+			return name == message.PropTimerDelaySec || name == message.PropTimerDelayMs
+		})
 	}
 	return past
 }
@@ -179,7 +181,12 @@ func (s *sending) pastDelays(properties []byte) []string {
 var timerRequests = []struct {
 	name string
 	unit int64
-}{{message.PropTimerDelaySec, 1000}, {message.PropTimerDelayMs, 1}, {message.PropTimerDeliverMs, 0}}
+}{
+	{message.PropTimerDelaySec, 1000},
+	{message.PropTimerDelayMs, 1},
+	{message.PropTimerDeliverMs, 0},
+	{message.PropStartDeliverTime, 0},
+}
 
 // storeLag is the longest time in milliseconds that hasWaitedFor expects between the check of a send and its append.
 const storeLag = 100

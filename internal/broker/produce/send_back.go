@@ -49,16 +49,9 @@ func (h *Sender) SendBack(req *SendBackRequest, reply redelivery.Reply) (taken b
 		return false, groupMissing(req.Group)
 	}
 	identity := h.d.Settings()
-	if g.RetryQueueNums <= 0 {
-		return false, nil // the consumer group does not want retries
-	}
-	retry, err := h.RetryTopic(g, req.UnitMode)
+	retry, err := h.writableRetryTopic(g, req.UnitMode)
 	if err != nil {
 		return false, err
-	}
-	if !protocol.CanWrite(retry.Perm) {
-		return false, protocol.Errorf(protocol.NoPermission, "the topic[%s] sending message is forbidden",
-			retry.TopicName)
 	}
 	original, err := redelivery.Read(h.d.Store, req.Offset)
 	var broken *message.RecordError
@@ -93,13 +86,25 @@ func (h *Sender) SendBack(req *SendBackRequest, reply redelivery.Reply) (taken b
 		return true, nil
 	}
 	h.d.Stats.SendBack(g.GroupName, string(original.Topic))
-	if to.Topic != retry.TopicName {
+	if protocol.IsDeadLetterTopic(to.Topic) {
 		h.deadLettered(g.GroupName, redelivery.Origin(original))
 	}
 	h.inFlight.Add(1)
 	h.d.Store.Append(m, request)
 	h.d.Store.Commit()
 	return true, nil
+}
+
+// writableRetryTopic returns the topic for the retries of a group, or nil if the group wants no retries.
+func (h *Sender) writableRetryTopic(g *group.Config, unit bool) (*topic.Config, error) {
+	if g.RetryQueueNums <= 0 {
+		return nil, nil
+	}
+	t, err := h.RetryTopic(g, unit)
+	if err == nil && !protocol.CanWrite(t.Perm) {
+		err = protocol.Errorf(protocol.NoPermission, "the topic[%s] sending message is forbidden", t.TopicName)
+	}
+	return t, err
 }
 
 // deadLetterRepeatWindow is how long the broker remembers a send-back request that has created a dead letter. If the
@@ -167,7 +172,7 @@ func (h *Sender) target(
 	req *protocol.SendBackRequest, r *message.Record, g *group.Config, retry *topic.Config, version int32,
 ) (to redelivery.Target, topicSince int64, err error) {
 	to = redelivery.Target{StoreHost: h.d.StoreHost, Reason: message.CleanFailureReason(req.FailureReason)}
-	if r.ReconsumeTimes >= retryLimit(g, version, req.MaxReconsumeTimes) || req.DelayLevel < 0 {
+	if retry == nil || r.ReconsumeTimes >= retryLimit(g, version, req.MaxReconsumeTimes) || req.DelayLevel < 0 {
 		dead, err := h.d.Topics.EnsureDLQ(g.GroupName)
 		if err != nil {
 			return to, 0, err

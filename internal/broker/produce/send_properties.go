@@ -21,7 +21,7 @@ type sentProperties struct {
 	noWait      bool   // WAIT is set and not true
 	delaySec    []byte // TIMER_DELAY_SEC
 	delayMs     []byte // TIMER_DELAY_MS
-	deliverMs   []byte // TIMER_DELIVER_MS
+	deliverMs   []byte // TIMER_DELIVER_MS, or else __STARTDELIVERTIME
 	cancelKey   []byte // TIMER_DEL_UNIQKEY
 	wasTimed    bool   // TIMER_OUT_MS: a copy of a timed message, which is not delayed again
 	innerNum    bool   // INNER_NUM
@@ -73,6 +73,10 @@ func (p *sentProperties) set(name, value []byte) {
 		p.delayMs = value
 	case message.PropTimerDeliverMs:
 		p.deliverMs = value
+	case message.PropStartDeliverTime:
+		if p.deliverMs == nil {
+			p.deliverMs = value
+		}
 	case message.PropTimerDelUniqueKey:
 		p.cancelKey = value
 	case message.PropTimerOutMs:
@@ -83,7 +87,7 @@ func (p *sentProperties) set(name, value []byte) {
 // notStored reports whether a property is removed from sent messages: only the broker may set it.
 func notStored(name []byte) bool {
 	switch string(name) {
-	case message.PropPopCK, message.PropTimerDelUniqueKey:
+	case message.PropPopCK, message.PropTimerDelUniqueKey, message.PropHalfOffset:
 		return true
 	}
 	return false
@@ -92,7 +96,7 @@ func notStored(name []byte) bool {
 // notStoredDelayed is notStored for messages with a delay level, which overrides the properties of timed messages.
 func notStoredDelayed(name []byte) bool {
 	switch string(name) {
-	case message.PropTimerDelaySec, message.PropTimerDelayMs, message.PropTimerDeliverMs:
+	case message.PropTimerDelaySec, message.PropTimerDelayMs, message.PropTimerDeliverMs, message.PropStartDeliverTime:
 		return true
 	}
 	return notStored(name)

@@ -58,8 +58,11 @@ func (h *Sender) redirect(s *sending, t *topic.Config) error {
 	if len(s.message.Body) == 0 && !s.declaresNoBody() && !h.isTombstone(s, t) {
 		return errNoMessageBody
 	}
-	if err := h.checkLimits(s); err != nil || s.half {
+	if err := h.checkLimits(s); err != nil {
 		return err
+	}
+	if s.half {
+		return h.scheduleHalf(s, level)
 	}
 	switch message.Transaction(s.message.SysFlag) {
 	case message.TransactionPrepared, message.TransactionRollback:

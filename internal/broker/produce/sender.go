@@ -17,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/stats"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -74,6 +75,7 @@ type Role interface {
 type Deps struct {
 	Settings     func() *Settings // returns the current settings, which are never modified
 	Role         Role
+	Format       *dataformat.Gate
 	Topics       *topic.Table
 	Groups       *group.Table
 	Members      *group.Members

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/goddard-mq/goddard/internal/broker/deferred/redelivery"
+	"github.com/goddard-mq/goddard/internal/broker/deferred/transaction"
 	"github.com/goddard-mq/goddard/internal/broker/produce/dedup"
 	"github.com/goddard-mq/goddard/internal/broker/table/retry"
 	"github.com/goddard-mq/goddard/internal/broker/table/stats"
@@ -126,6 +127,9 @@ func (s *sending) writeProperties() error {
 	if s.half && s.sent.lmqs != nil && s.cfg.Store.LMQ.Enable {
 		// Leave room for the LMQ offsets that the commit adds, because the commit must not fail.
 		limit -= store.LMQOffsetsSize(s.sent.lmqs)
+	}
+	if s.half && s.due > 0 {
+		limit -= transaction.PostponeSize
 	}
 	if len(s.properties) <= limit {
 		return nil

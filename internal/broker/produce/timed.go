@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/goddard-mq/goddard/internal/broker/deferred/timer"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -42,22 +43,54 @@ func dueTime(text []byte, unit, now int64) (int64, error) {
 }
 
 // schedule sets s.due to the delivery time of a timed message. If that time has passed, it leaves s.due unset, so the
-// message goes straight to its topic. The checks and error responses match RocketMQ's method
-// HookUtils.handleScheduleMessage.
+// message goes straight to its topic.
 func (h *Sender) schedule(s *sending) error {
-	c := &s.cfg.Timer
-	if !c.Enable {
-		return protocol.Errorf(protocol.SystemError, "accurate timer message is not enabled, timerWheelEnable is %t",
-			c.Enable)
-	}
 	now := h.d.Timers.Now().UnixMilli()
-	due, err := s.sent.deliverAt(now)
-	if err != nil || due-now > c.MaxDelay.Milliseconds() {
-		return illegalTime(c)
-	}
+	due, err := s.deliveryTime(now)
 	if due > now {
 		s.due = due
 	}
+	return err
+}
+
+// deliveryTime returns the time that a timed message asks for, in Unix milliseconds. The checks and error responses match
+// RocketMQ's method HookUtils.handleScheduleMessage.
+func (s *sending) deliveryTime(now int64) (int64, error) {
+	c := &s.cfg.Timer
+	if !c.Enable {
+		return 0, errNoTimers
+	}
+	due, err := s.sent.deliverAt(now)
+	if err != nil || due-now > c.MaxDelay.Milliseconds() {
+		return 0, illegalTime(c)
+	}
+	return due, nil
+}
+
+var errNoTimers = protocol.Errorf(protocol.SystemError, "accurate timer message is not enabled, timerWheelEnable is false")
+
+// scheduleHalf sets s.due if a half message has a delay level or a delivery time, even one that has passed. The delay
+// counts from the send. The message waits among the timed messages once it is committed.
+func (h *Sender) scheduleHalf(s *sending, level int) (err error) {
+	now := h.d.Timers.Now().UnixMilli()
+	due := now
+	switch levels := h.d.Levels(); {
+	case s.dead || (level <= 0 && !s.sent.timed()):
+		return nil
+	case level <= 0:
+		due, err = s.deliveryTime(now)
+	case s.cfg.Timer.Enable:
+		due += levels.Delay(levels.Clamp(level)).Milliseconds()
+	default:
+		err = errNoTimers
+	}
+	if err != nil {
+		return err
+	}
+	if due > now && h.d.Format.Finished() < dataformat.V10 { // An earlier release would deliver it at the commit.
+		return protocol.Errorf(protocol.MessageIllegal, "a message in a transaction cannot have a delay: %v", dataformat.ErrNotFinished)
+	}
+	s.due = max(due, 1)
 	return nil
 }
 
@@ -83,10 +116,16 @@ func (s *sending) writeTimed() {
 	all.PutText(message.PropTimerOutMs, strconv.FormatInt(slot, 10))
 	all.PutText(message.PropRealTopic, m.Topic)
 	all.PutText(message.PropRealQueueID, strconv.Itoa(int(m.QueueID)))
-	if !protocol.IsRetryTopic(m.Topic) {
-		s.handle = protocol.AppendRecallHandle(s.handle, m.Topic, s.cfg.Broker, RecallTime(slot), s.uniqueID)
-	}
+	s.writeHandle()
 	m.Topic = protocol.TopicWheelTimer
 	m.QueueID = 0
 	m.PreparedOffset = s.due
+}
+
+// writeHandle sets the recall handle of a message that is due at s.due. The message must still name its real topic.
+func (s *sending) writeHandle() {
+	if topic := s.message.Topic; !protocol.IsRetryTopic(topic) {
+		slot := timer.SlotOf(s.due, s.cfg.Timer.Precision)
+		s.handle = protocol.AppendRecallHandle(s.handle, topic, s.cfg.Broker, RecallTime(slot), s.uniqueID)
+	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/deferred/redelivery"
+	"github.com/goddard-mq/goddard/internal/broker/deferred/timer"
 	"github.com/goddard-mq/goddard/internal/broker/deferred/transaction"
 	"github.com/goddard-mq/goddard/internal/broker/table/stats"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -75,12 +76,12 @@ func (h *Sender) endAt(
 	if err != nil {
 		return false, err
 	}
+	decision := transaction.Decision(req.CommitOrRollback)
 	if req.FromTransactionCheck {
-		if err := h.d.Transactions.AdmitAnswer(from.Conn, &half); err != nil {
+		if err := h.d.Transactions.AdmitAnswer(from.Conn, &half, decision); err != nil {
 			return false, err
 		}
 	}
-	decision := transaction.Decision(req.CommitOrRollback)
 	switch decision {
 	case 0: // the producer does not know the outcome
 		h.d.Transactions.Unknown(half.Record.QueueOffset)
@@ -139,10 +140,16 @@ func (s *sending) writeHalf() (drop func(name []byte) bool) {
 	all.PutText(message.PropTransactionID, string(s.uniqueID))
 	all.PutText(message.PropRealTopic, m.Topic)
 	all.PutText(message.PropRealQueueID, strconv.Itoa(int(m.QueueID)))
+	drop = func(name []byte) bool { return notStoredHalf(name) || string(name) == message.PropHalfDeliverMs }
+	if s.due > 0 {
+		all.PutText(message.PropHalfDeliverMs, strconv.FormatInt(s.due, 10))
+		s.writeHandle()
+		drop = notStoredHalf
+	}
 	m.Topic = protocol.TopicTransHalf
 	m.QueueID = 0
 	m.SysFlag = message.WithTransaction(m.SysFlag, 0)
-	return notStoredHalf
+	return drop
 }
 
 // notStoredHalf reports whether the broker removes the named property from a half message before storing the message.
@@ -150,7 +157,7 @@ func notStoredHalf(name []byte) bool {
 	switch string(name) {
 	case message.PropDelay, message.PropCheckTimes, message.PropPreparedQueueOff:
 		// PropDelay is the delay level. A Java broker may later start on this store, and would never deliver a half
-		// message that has a delay level.
+		// message that has a delay level or a delivery time. So both become PropHalfDeliverMs.
 		//
 		// Only a broker may set the other two properties. A Java broker sets them when it checks a transaction and
 		// stores a new copy of the half message. If clients could set them, one client could overwrite another client's
@@ -268,6 +275,9 @@ func (e *ending) begin(half *transaction.Half, d transaction.Decision) (taken bo
 	if d == transaction.Commit {
 		half.QueueID = h.d.Topics.QueueFor(e.topic, half.QueueID)
 		e.messages[0] = half.Final(e.topic, e.properties[:0])
+		if half.Due > h.d.Timers.Now().UnixMilli() {
+			half.Postpone(&e.messages[0], timer.SlotOf(half.Due, h.d.Settings().Timer.Precision))
+		}
 		e.properties = e.messages[0].Properties
 		messages = e.messages[:]
 	}
@@ -293,7 +303,7 @@ func (e *ending) Appended(a *store.Appended) {
 	switch {
 	case !a.Status.Stored():
 	case e.committed:
-		h.d.Stats.Put(e.topic, stats.Transaction, 1, RecordSize(&e.messages[0]))
+		h.d.Stats.Put(e.messages[0].Topic, stats.Transaction, 1, RecordSize(&e.messages[0]))
 		h.d.Stats.Committed(e.topic, time.Duration(a.StoreTimestamp-e.halfStored)*time.Millisecond)
 	case e.topic != "":
 		h.d.Stats.RolledBack(e.topic)

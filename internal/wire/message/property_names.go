@@ -53,6 +53,9 @@ const (
 	PropTimerDelaySec     = "TIMER_DELAY_SEC"                // P
 	PropTimerDelayMs      = "TIMER_DELAY_MS"                 // P
 	PropTimerDeliverMs    = "TIMER_DELIVER_MS"               // P
+	PropStartDeliverTime  = "__STARTDELIVERTIME"             // P: the name of PropTimerDeliverMs in hosted services
+	PropHalfDeliverMs     = "__HALF_DELIVER_MS"              // B, Goddard only: in a half message, when it is due
+	PropHalfOffset        = "__HALF_OFFSET"                  // B, Goddard only: in a committed timed message, where its half message is
 	PropTimerOutMs        = "TIMER_OUT_MS"                   // B: when due
 	PropTimerEnqueueMs    = "TIMER_ENQUEUE_MS"               // B
 	PropTimerDequeueMs    = "TIMER_DEQUEUE_MS"               // B
@@ -89,7 +92,7 @@ var reserved = func() map[string]struct{} {
 		TIMER_DELAY_SEC TIMER_DELAY_MS TIMER_DELIVER_MS TIMER_ENQUEUE_MS TIMER_DEQUEUE_MS TIMER_ROLL_TIMES
 		TIMER_OUT_MS TIMER_DEL_UNIQKEY TIMER_DELAY_LEVEL __STARTDELIVERTIME __transactionId__ __BORNHOST
 		BORN_TIMESTAMP __CRC32# DLQ_ORIGIN_TOPIC DLQ_ORIGIN_MESSAGE_ID __FAILURE_REASON __KEY_LENGTHS __NO_BODY __KAFKA
-		__RMQ.TRANSIENT.TOPIC_SYS_FLAG __RMQ.TRANSIENT.GROUP_SYS_FLAG`) {
+		__HALF_DELIVER_MS __HALF_OFFSET __RMQ.TRANSIENT.TOPIC_SYS_FLAG __RMQ.TRANSIENT.GROUP_SYS_FLAG`) {
 		names[name] = struct{}{}
 	}
 	return names

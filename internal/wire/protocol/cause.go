@@ -52,6 +52,9 @@ const (
 	ErrQuota            Cause = QuotaRemark
 	ErrNoMemory         Cause = budget.Refusal
 	ErrTopicFull        Cause = "unread messages of this topic fill the disk" // the broker still accepts other topics
+	ErrDeliversToAll    Cause = "has deliver.to=all, so its members cannot share queues"
+	ErrTimerDelivered   Cause = "the message is already delivered or is being delivered"
+	ErrTimerCancelled   Cause = "the message was already cancelled, or is being cancelled"
 )
 
 // OfAttribute returns the cause for an error that names an attribute of a topic or group.

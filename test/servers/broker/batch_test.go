@@ -75,7 +75,8 @@ func TestBatchRefusals(t *testing.T) {
 	r := start(t)
 	topic, group := r.topic(), r.group()
 	illegal := r.illegalRemark()
-	two := batchOf(item("a", "DELAY=3"), item("b", ""))
+	two := batchOf(item("a", "DELAY=0 TIMER_DELIVER_MS=1"), item("b", ""))
+	const waits = "a batch cannot have delayed or timed messages: send each of them on its own"
 	wide := message.AppendBatchItem(nil, item("a", ""))
 	wide = append(wide[:len(wide)-2], 0x80, 0x00) // properties of 32768 bytes, a negative number in 16 bits
 	wide = append(wide, make([]byte, 32768)...)
@@ -85,7 +86,10 @@ func TestBatchRefusals(t *testing.T) {
 		code                   int32
 		remark                 string // "*": any
 	}{
-		{"a delay inside is not looked at", topic, two, nil, protocol.Success, ""},
+		{"delays that are over", topic, two, nil, protocol.Success, ""},
+		{"a delay level inside", topic, batchOf(item("a", ""), item("b", "DELAY=3")), nil, protocol.MessageIllegal, waits},
+		{"a delay inside", topic, batchOf(item("a", "TIMER_DELAY_SEC=60")), nil, protocol.MessageIllegal, waits},
+		{"with a delay", topic, two, props("TIMER_DELAY_SEC=60"), protocol.MessageIllegal, waits},
 		{"to a retry topic", protocol.RetryTopic(group), two, nil, protocol.MessageIllegal, "batch request does not support retry group %RETRY%" + group},
 		{"with a delay level", topic, two, props("DELAY=3"), protocol.MessageIllegal, illegal},
 		{"with transaction bits", topic, two, ext{"f": message.TransactionPrepared}, protocol.MessageIllegal, illegal},

@@ -61,6 +61,12 @@ func (g *randomTraffic) request() []multisend.Message {
 
 // change makes a message unusual in one way.
 func (g *randomTraffic) change(m *multisend.Message) {
+	defer func() {
+		// A half message with a delay level would record the time of its send, which differs between the two brokers.
+		if _, half := message.FindProperty(m.Properties, message.PropTransaction); half {
+			m.Properties = bytes.ReplaceAll(m.Properties, []byte("DELAY\x0118"), []byte("DELAY\x010"))
+		}
+	}()
 	pairs := []string{
 		"__SHARDINGKEY=s", "WAIT=false", "WAIT=true", "DELAY=18", "DELAY=x", "DELAY=0", "TAGS=again", "Aa=1 BB=2", "BB=1 Aa=2",
 		"empty=", "名字=值", "CLUSTER=other RECONSUME_TIME=3", "POP_CK=x", "INNER_NUM=2", "_SYS_MSG_PRIORITY_=1",

@@ -97,7 +97,7 @@ func TestCommittedTransaction(t *testing.T) {
 	t.Parallel()
 	r := start(t)
 	topic, group := r.topic(), name("P")
-	h := r.sendHalf(topic, group, "paid", "TAGS=A UNIQ_KEY=K1 DELAY=3 TIMER_DELAY_SEC=5")
+	h := r.sendHalf(topic, group, "paid", "TAGS=A UNIQ_KEY=K1 DELAY=0 TIMER_DELAY_SEC=0")
 	if h.id != "K1" || r.end(topic) != 0 {
 		t.Errorf("transaction id %s, %d messages before the commit", h.id, r.end(topic))
 	}

@@ -88,5 +88,5 @@ var (
 		message.PropDelay, message.PropWait, message.PropRetryTopic, message.PropOriginID, message.PropFailureReason, message.PropCRC32,
 	}
 	replacedByDelay = append(replaced[:len(replaced):len(replaced)], message.PropRealTopic, message.PropRealQueueID,
-		message.PropTimerDelaySec, message.PropTimerDelayMs, message.PropTimerDeliverMs)
+		message.PropTimerDelaySec, message.PropTimerDelayMs, message.PropTimerDeliverMs, message.PropStartDeliverTime)
 )

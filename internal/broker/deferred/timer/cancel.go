@@ -22,9 +22,9 @@ import (
 
 // Errors of Cancel.
 var (
-	ErrNotFound  = errors.New("there is no such timed message")
-	ErrDelivered = errors.New("the message is already delivered or is being delivered")
-	ErrCancelled = errors.New("the message was already cancelled, or is being cancelled")
+	ErrNotFound        = errors.New("there is no such timed message")
+	ErrDelivered error = protocol.ErrTimerDelivered
+	ErrCancelled error = protocol.ErrTimerCancelled
 )
 
 // cancellation is a message that is not delivered when it is due.

@@ -149,12 +149,18 @@ func (r *round) checkGroup(g *groupDue) (done bool) {
 			g.list = g.list[1:]
 			continue
 		}
+		half, err := r.manager.read(&r.record, d.physicalOffset)
+		if err != nil {
+			g.list = g.list[1:]
+			continue
+		}
+		conns = r.manager.closest(d.about, half.Record.BornHost, d.checks, conns)
 		// Another member each time: one may hang.
 		conn := r.choose(conns, int(d.queueOffset%int64(len(conns)))+int(d.checks))
 		if conn == nil {
 			return false
 		}
-		r.ask(d, conn)
+		r.ask(d, &half, conn)
 		g.list = g.list[1:]
 	}
 	return true
@@ -175,12 +181,8 @@ func (r *round) choose(conns []group.Peer, first int) group.Peer {
 }
 
 // ask sends a check to a producer. The check counts if it could be sent.
-func (r *round) ask(d *due, conn group.Peer) {
+func (r *round) ask(d *due, half *Half, conn group.Peer) {
 	m := r.manager
-	half, err := m.read(&r.record, d.physicalOffset)
-	if err != nil {
-		return
-	}
 	u := r.unanswered[conn]
 	if u == nil {
 		u = new(unanswered)
@@ -190,7 +192,7 @@ func (r *round) ask(d *due, conn group.Peer) {
 	if !ok {
 		return // ended meanwhile
 	}
-	if err := conn.CheckTransaction(r.request(&half, checks)); err != nil {
+	if err := conn.CheckTransaction(r.request(half, checks)); err != nil {
 		m.pending.notAsked(d.queueOffset, lastCheck)
 	}
 }

@@ -65,8 +65,8 @@ func (m *Manager) endCopied(physicalOffset int64) {
 	memory, err := m.store.ReadProperties(r.memory[:0], m.copied.last, &r.Record)
 	if err == nil {
 		r.memory = memory
-		if message.Transaction(r.SysFlag) == message.TransactionCommit {
-			final = r.PreparedOffset
+		if at, ok := CommittedHalf(&r.Record); ok {
+			final = at
 		}
 	}
 	if memory, err = m.store.ReadRecord(r.memory[:0], physicalOffset, &r.Record); err != nil {
@@ -115,9 +115,9 @@ func (m *Manager) Lead() error {
 		from -= maxTogether
 	}
 	err := m.store.EachRecord(from, func(r *message.Record) bool {
-		switch {
-		case message.Transaction(r.SysFlag) == message.TransactionCommit:
-			final = r.PreparedOffset
+		switch at, committed := CommittedHalf(r); {
+		case committed:
+			final = at
 		case string(r.Topic) == protocol.TopicTransOpHalf:
 			if r.PhysicalOffset >= released {
 				eachEnded(r.Body, func(queueOffset int64) {

@@ -24,6 +24,7 @@ type Half struct {
 	Group   []byte          // producer group
 	ID      []byte          // UNIQ_KEY, the transaction id
 	First   relocate.Origin // where and when the message was stored first
+	Due     int64           // the earliest time of delivery in Unix milliseconds, or 0
 
 	immunity []byte // CHECK_IMMUNITY_TIME_IN_SECONDS
 	checks   []byte // TRANSACTION_CHECK_TIMES, set by a Java broker
@@ -33,7 +34,7 @@ var errNotHalf = errors.New("the message is not part of a transaction")
 
 var halfProperties = []string{
 	message.PropRealTopic, message.PropRealQueueID, message.PropProducerGroup, message.PropUniqueKey, message.PropCheckImmunity,
-	message.PropCheckTimes,
+	message.PropCheckTimes, message.PropHalfDeliverMs,
 }
 
 // Decode returns the half message in a record.
@@ -41,14 +42,19 @@ func Decode(r *message.Record) (Half, error) {
 	if string(r.Topic) != protocol.TopicTransHalf {
 		return Half{}, errNotHalf
 	}
-	var values [6][]byte
+	var values [7][]byte
 	message.FindProperties(r.Properties, halfProperties, values[:])
 	queue, err := strconv.ParseInt(string(values[1]), 10, 32)
 	if len(values[0]) == 0 || err != nil || queue < 0 {
 		return Half{}, fmt.Errorf("the half message has no valid target: %s=%q %s=%q", message.PropRealTopic, values[0], message.PropRealQueueID, values[1])
 	}
 	first, _ := relocate.OriginOf(r)
+	var due int64
+	if values[6] != nil {
+		due, _ = strconv.ParseInt(string(values[6]), 10, 64)
+	}
 	return Half{
+		Due:   due,
 		First: first, Record: r, Topic: values[0], QueueID: int32(queue), Group: values[2], ID: values[3], immunity: values[4], checks: values[5],
 	}, nil
 }

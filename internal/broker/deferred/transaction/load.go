@@ -214,8 +214,8 @@ func (m *Manager) findCommitted(from int64) error {
 	var final []int64 // physical offsets
 	var ends []*half
 	err := m.store.EachRecord(max(from, m.store.LogEnd()-maxScan), func(r *message.Record) bool {
-		if message.Transaction(r.SysFlag) == message.TransactionCommit {
-			if h := halves[r.PreparedOffset]; h != nil && h.ending == 0 {
+		if at, ok := CommittedHalf(r); ok {
+			if h := halves[at]; h != nil && h.ending == 0 {
 				final, ends = append(final, r.PhysicalOffset), append(ends, h)
 			}
 		}
@@ -236,7 +236,8 @@ func (m *Manager) findCommitted(from int64) error {
 		}
 		// Clients can set the system flag, but not the prepared offset, which is then 0.
 		id, _ := message.FindProperty(f.Properties, message.PropUniqueKey)
-		if h.ending == 0 && bytes.Equal(id, half.ID) && bytes.Equal(f.Topic, half.Topic) {
+		inPlace := bytes.Equal(f.Topic, half.Topic) || string(f.Topic) == protocol.TopicWheelTimer
+		if h.ending == 0 && bytes.Equal(id, half.ID) && inPlace {
 			m.endAtStart(h, Commit)
 		}
 	}

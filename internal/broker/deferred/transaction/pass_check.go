@@ -19,8 +19,8 @@ func (m *Manager) SpansNamespaces(producerGroup string) bool {
 	return m.senders.inNamespace[producerGroup]
 }
 
-// PassCheck sends a check of another master to a producer of this broker. Rights and namespaces limit the choice as they
-// do for this broker's own checks. If no producer gets the check, the master repeats it later.
+// PassCheck sends a check of another master to a producer of this broker. It chooses the producer as it does
+// for its own first check. If no producer gets the check, the master repeats it later.
 func (m *Manager) PassCheck(h *protocol.CheckTransactionHeader, record []byte) {
 	var half message.Record
 	if _, err := message.DecodeRecord(record, &half, false); err != nil {
@@ -31,7 +31,7 @@ func (m *Manager) PassCheck(h *protocol.CheckTransactionHeader, record []byte) {
 	conns := slices.DeleteFunc(slices.Clone(m.cfg.Producers(a.group)), func(p group.Peer) bool {
 		return p.Backlogged() || (m.cfg.MayCheck != nil && !m.cfg.MayCheck(p, a.topic))
 	})
-	conns = m.inNamespaceOf(a, conns)
+	conns = m.closest(a, half.BornHost, 0, m.inNamespaceOf(a, conns))
 	if len(conns) > 0 {
 		_ = conns[rand.IntN(len(conns))].CheckTransaction(h, record)
 	}

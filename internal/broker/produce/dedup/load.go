@@ -11,8 +11,10 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/deferred/relocate"
+	"github.com/goddard-mq/goddard/internal/broker/deferred/transaction"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // followInterval is how often a slave adds its new records to the windows, and how often old entries are removed.
@@ -156,8 +158,9 @@ type entry struct {
 
 // entryOf returns the entry for a record of the topic. ok is false if the record does not count.
 func (win *window) entryOf(r *message.Record) (e entry, ok bool) {
-	hash, offset, ok := commitHash(r.PreparedOffset), r.PreparedOffset, true
-	if message.Transaction(r.SysFlag) != message.TransactionCommit || waits(r) {
+	offset, ok := transaction.CommittedHalf(r)
+	hash := commitHash(offset)
+	if !ok || (waits(r) && string(r.Topic) != protocol.TopicWheelTimer) {
 		var id identity
 		sent := relocate.FirstRecord(r)
 		hash, ok = id.readRecord(win.ByKey, sent)
