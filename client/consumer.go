@@ -57,6 +57,7 @@ type Consumer struct {
 	recent       *recentQueues
 	tracer       *tracer       // nil unless the option Trace is set
 	rebalanceNow chan struct{} // a value on this channel requests a rebalance
+	unfit        chan error    // receives why this kind of consumer cannot work in its group
 	paused       atomic.Bool
 	searching    atomic.Bool  // whether findRetryQueue is refreshing the route of the retry topic
 	cachedBytes  atomic.Int64 // total body size of the messages in groupQueue.pending, summed over all queues
@@ -120,6 +121,7 @@ func NewConsumer(group string, options ...ConsumerOption) (*Consumer, error) {
 		cfg:           cfg,
 		handlers:      map[string]*subscription{},
 		rebalanceNow:  make(chan struct{}, 1),
+		unfit:         make(chan error, 1),
 		startedAt:     time.Now(),
 		subscriptions: map[string]*protocol.SubscriptionData{},
 		queues:        map[Queue]*groupQueue{},
@@ -175,10 +177,15 @@ func (c *Consumer) subscribe() error {
 
 // Run starts the consumer, consumes until ctx is canceled, and then closes the consumer. It returns the errors of
 // [Consumer.Start] and [Consumer.Close]. The cancellation of ctx is not an error.
+//
+// Run also ends with an error if the group has deliver.to=all, and the consumer lacks the option [Broadcast].
 func (c *Consumer) Run(ctx context.Context) error {
 	err := c.Start(ctx)
 	if err == nil {
-		<-ctx.Done()
+		select {
+		case <-ctx.Done():
+		case err = <-c.unfit:
+		}
 	} else if ctx.Err() != nil {
 		err = nil
 	}
@@ -190,7 +197,7 @@ func (c *Consumer) Run(ctx context.Context) error {
 // the remaining queues are assigned in the background.
 //
 // Start also succeeds if a topic does not exist. The consumer begins to consume the topic once it has been created.
-// Likewise, if the brokers refuse its keys or rights, the consumer logs an error and keeps trying (see [Logger]).
+// Likewise, if the brokers refuse its keys or rights, the consumer logs an error and keeps trying (see [Consumer.Err]).
 //
 // After an error, for example if no name server responds, Start may be called again.
 func (c *Consumer) Start(ctx context.Context) error {

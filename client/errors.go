@@ -28,6 +28,15 @@ var ErrClosed = errors.New("client closed")
 // [Error.Result]. The code of the error is [CodeFlushDiskTimeout], [CodeFlushSlaveTimeout] or [CodeSlaveNotAvailable].
 var ErrNotDurable = errors.New("the message is stored and will be delivered, but it is lost if the broker fails now")
 
+// These errors say why [Producer.Recall] has failed. Both have the code [CodeIllegalOperation]. Only Goddard's brokers
+// tell them apart.
+var (
+	// ErrDelivered means that the recall is too late: consumers get the message.
+	ErrDelivered error = protocol.ErrTimerDelivered
+	// ErrRecalled means that an earlier recall has succeeded: no consumer gets the message.
+	ErrRecalled error = protocol.ErrTimerCancelled
+)
+
 // Code identifies the reason for a failure. It is either the response code of a broker or name server, or one of
 // the client's own codes, such as [CodeConnect]. A Code can be the target of errors.Is:
 //

@@ -138,9 +138,9 @@ func ExampleProducer_Recall() {
 		log.Fatal(err)
 	}
 	switch err := p.Recall(ctx, reminder.RecallHandle); {
-	case err == nil:
+	case err == nil, errors.Is(err, client.ErrRecalled):
 		fmt.Println("cancelled")
-	case errors.Is(err, client.CodeIllegalOperation):
+	case errors.Is(err, client.ErrDelivered):
 		fmt.Println("too late, the message is delivered already")
 	default:
 		log.Fatal(err)

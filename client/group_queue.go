@@ -6,6 +6,7 @@ package client
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/sleep"
@@ -28,6 +29,8 @@ import (
 // Between these steps, an orderly consumer waits for the queue's running handler to return. The queue stays locked
 // during that time, so that no other member handles it too.
 type groupQueue struct {
+	refusal atomic.Pointer[Error] // why the broker has refused the last pull, or nil
+
 	c            *Consumer
 	queue        Queue
 	subscription *protocol.SubscriptionData
@@ -283,6 +286,7 @@ func (q *groupQueue) pullLoop() {
 			now := time.Now()
 			s.rates.addPull(now, len(a.messages), now.Sub(began))
 		}
+		q.noteRefusal(err)
 		switch {
 		case q.ctx.Err() != nil:
 			return

@@ -50,6 +50,7 @@ type session struct {
 	refreshes    limiter       // limits how often the route of each topic is refreshed
 	warnings     limiter       // limits how often a warning about each server is logged
 
+	refusal       atomic.Pointer[Error]     // why a broker has refused the last heartbeat of a consumer, or nil
 	refusalLogged atomic.Pointer[time.Time] // when logRefusal has last logged an error
 
 	checkingSilentConn atomic.Bool // whether a goroutine of checkSilentConn is running
@@ -556,9 +557,11 @@ func (s *session) sendHeartbeats(ctx context.Context) {
 		s.findBrokers(ctx)
 	}
 	body := s.heartbeat()
+	var refusal atomic.Pointer[Error]
 	s.eachBroker(func(addr string) {
 		_, err := s.callWithTimeout(ctx, "heartbeat", addr, &remoting.Command{Code: protocol.HeartBeat, Body: body})
 		if CodeOf(err) == CodeNoPermission && s.roles.consumers != nil {
+			refusal.Store(wrap("heartbeat", addr, err))
 			s.logRefusal(err)
 		}
 		// Limit the rate of warnings, because a refused heartbeat is repeated at each rebalance.
@@ -566,6 +569,7 @@ func (s *session) sendHeartbeats(ctx context.Context) {
 			s.cfg.logger.Warn("heartbeat failed", "addr", addr, "err", err)
 		}
 	})
+	s.refusal.Store(refusal.Load())
 	s.routeChangesAtHeartbeat.Store(routeChanges)
 }
 
@@ -577,8 +581,13 @@ func (s *session) logRefusal(err error) {
 	}
 	if s.refusalLogged.CompareAndSwap(last, new(time.Now())) {
 		cause := "check its keys, and its rights on the group and topics"
-		if errors.Is(err, protocol.ErrOtherProtocol) {
+		switch {
+		case errors.Is(err, protocol.ErrOtherProtocol):
 			cause = "its group has Kafka clients as members"
+		case errors.Is(err, protocol.ErrDeliversToAll):
+			cause = "use a SimpleConsumer or the option Broadcast in this group"
+		case CodeOf(err) != CodeNoPermission:
+			cause = "check its group and its filter"
 		}
 		s.cfg.urgentLogger().Error("a broker refuses the consumer: "+cause, "group", s.roles.group, "err", err)
 	}

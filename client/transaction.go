@@ -20,7 +20,7 @@ import (
 var ErrUndecided = errors.New("outcome unknown")
 
 // SendInTransaction sends a message together with a local transaction, for example in a database. Consumers receive the
-// message only if that transaction is committed. m must not be a delayed message. The steps are:
+// message only if that transaction is committed. A delay of m counts from this call. The steps are:
 //  1. A broker stores the message, hidden from consumers.
 //  2. SendInTransaction calls the given callback, which runs the local transaction.
 //  3. If the callback returns nil, the message is delivered. If it returns an error other than [ErrUndecided], the
@@ -30,6 +30,7 @@ var ErrUndecided = errors.New("outcome unknown")
 //
 // SendInTransaction returns an error without calling the callback in these cases:
 //   - The message cannot be stored, or is not stored durably.
+//   - The message has a delay, and the broker cannot keep that in a transaction. Only Goddard's brokers can.
 //   - The topic's deduplication window contains a committed transaction with the same keys. The error then wraps
 //     [ErrDuplicate], and the result describes the earlier message.
 //
@@ -82,6 +83,10 @@ func (p *Producer) sendInTransaction(ctx context.Context, m *Message, local func
 	if failed != nil {
 		return SendResult{}, failed
 	}
+	if !m.delivery().Immediate() && !keepsDelay(&res) {
+		_ = p.endTransaction(ctx, o, &res, message.TransactionRollback)
+		return SendResult{}, invalid(opSend(m), errors.New("at this broker, a message in a transaction cannot be delayed"))
+	}
 	switch err = local(ctx); {
 	case err == nil:
 		if failed := p.endTransaction(ctx, o, &res, message.TransactionCommit); failed != nil {
@@ -96,14 +101,18 @@ func (p *Producer) sendInTransaction(ctx context.Context, m *Message, local func
 	return res, &Error{Code: CodeClient, Op: "local transaction of message " + res.ID + " to topic " + m.Topic, Err: err}
 }
 
+// keepsDelay reports whether a broker has understood the delay of a half message. Others would deliver the message at its
+// commit, or lose it.
+func keepsDelay(res *SendResult) bool {
+	h, err := protocol.ParseRecallHandle(res.RecallHandle)
+	return err == nil && h.Topic != protocol.TopicTransHalf
+}
+
 // outgoingHalf checks m and encodes it as a half message: a message that the broker hides from consumers until its
 // transaction is committed.
 func (c *producerConfig) outgoingHalf(m *Message, now time.Time) (*outgoing, error) {
-	switch {
-	case c.check == nil:
+	if c.check == nil {
 		return nil, errors.New("the producer has no function that decides transactions after a crash: set one with CheckTransaction")
-	case m != nil && !m.delivery().Immediate():
-		return nil, errors.New("a message in a transaction cannot be delayed")
 	}
 	o, err := c.outgoing(m, now)
 	if err != nil {

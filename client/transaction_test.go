@@ -97,12 +97,26 @@ func TestSendInTransaction(t *testing.T) {
 	}
 }
 
+// The scripted broker answers like one that ignores the delay of a half message.
+func TestTransactionIsRolledBackIfItsDelayWouldBeLost(t *testing.T) {
+	t.Parallel()
+	s := newScripted(t, "a")
+	m := hello()
+	m.Delivery = After(time.Hour)
+	local := func(context.Context) error { t.Error("the local transaction runs"); return nil }
+	_, err := s.producer(CheckTransaction(neverAsked)).SendInTransaction(t.Context(), m, local)
+	if err == nil || !strings.Contains(err.Error(), "cannot be delayed") {
+		t.Errorf("error %v", err)
+	}
+	if n := len(s.brokers["a"].ends(t)); n != 1 {
+		t.Errorf("%d requests end the transaction", n)
+	}
+}
+
 func TestInvalidTransactions(t *testing.T) {
 	t.Parallel()
 	s := newScripted(t, "a")
 	local := func(context.Context) error { t.Error("the local transaction runs"); return nil }
-	delayed, timed := hello(), hello()
-	delayed.Delivery, timed.Delivery = Level(1), At(time.Now().Add(time.Hour))
 	withCheck := []ProducerOption{CheckTransaction(neverAsked)}
 	for _, test := range []struct {
 		want    string
@@ -113,8 +127,6 @@ func TestInvalidTransactions(t *testing.T) {
 		{"set one with CheckTransaction", nil, hello(), local},
 		{"no message", withCheck, nil, local},
 		{"no local transaction", withCheck, hello(), nil},
-		{"cannot be delayed", withCheck, delayed, local},
-		{"cannot be delayed", withCheck, timed, local},
 	} {
 		_, err := s.producer(test.options...).SendInTransaction(t.Context(), test.m, test.local)
 		if err == nil || !strings.Contains(err.Error(), test.want) {

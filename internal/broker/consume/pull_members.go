@@ -26,6 +26,6 @@ func (h *Reader) checkDeliversToAll(p *attempt, consumers *group.Consumers) *pul
 		return nil
 	}
 	return forbidPull(protocol.ForbiddenGroup,
-		"group %s has deliver.to=all, so its members cannot share queues: use a gRPC, POP or HTTP consumer, "+
-			"or set the message model of the client to BROADCASTING", name)
+		"group %s %s: use a gRPC, POP or HTTP consumer, or set the message model of the client to BROADCASTING",
+		name, protocol.ErrDeliversToAll)
 }

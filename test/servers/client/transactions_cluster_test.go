@@ -18,11 +18,13 @@ import (
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // A producer ends with open transactions, and the brokers are restarted. Another producer of the group, which sends
@@ -118,13 +120,67 @@ func testRecallBeforeDelivery(t *testing.T) {
 	if err := p.Recall(t.Context(), later.RecallHandle); err != nil {
 		t.Error(err)
 	}
-	if err := p.Recall(t.Context(), later.RecallHandle); client.CodeOf(err) != client.CodeIllegalOperation {
+	if err := p.Recall(t.Context(), later.RecallHandle); !errors.Is(err, client.ErrRecalled) || errors.Is(err, client.ErrDelivered) {
 		t.Errorf("recalled twice: %v", err)
 	}
 	soon := send(t, p, &client.Message{Topic: "Reminders", Body: []byte("soon"), Delivery: client.After(4 * time.Second)})
 	testrun.Eventually(t, "the message is delivered", func() bool { return len(readAll(t, c, "Reminders")) == 1 })
-	if err := p.Recall(t.Context(), soon.RecallHandle); client.CodeOf(err) != client.CodeIllegalOperation {
+	if err := p.Recall(t.Context(), soon.RecallHandle); !errors.Is(err, client.ErrDelivered) || client.CodeOf(err) != client.CodeIllegalOperation {
 		t.Errorf("recalled after the delivery: %v", err)
+	}
+}
+
+func TestTimedMessageInATransaction(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, testcluster.Config{Broker: func(b *broker.Config) { b.Timer.Recall = true }})
+	p := producer(t, c, client.ProducerGroup("PG"), client.CheckTransaction(func(context.Context, *client.Received) (bool, error) {
+		return false, client.ErrUndecided
+	}))
+	m := &client.Message{Topic: "Orders", Body: []byte("cancel if unpaid"), Delivery: client.After(time.Hour)}
+	r, err := p.SendInTransaction(t.Context(), m, func(context.Context) error { return nil })
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []error{nil, client.ErrRecalled} {
+		if err := p.Recall(t.Context(), r.RecallHandle); !errors.Is(err, want) {
+			t.Errorf("recall: %v, want %v", err, want)
+		}
+	}
+}
+
+func TestConsumerLearnsThatItIsRefused(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, testcluster.Config{})
+	send(t, producer(t, c), &client.Message{Topic: "Orders", Body: []byte("m")})
+	a, err := admin.New(admin.Config{NameServers: []string{c.NameServerText()}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = a.Close() }()
+	define := func(group string, enabled bool, attributes map[string]string) {
+		g := protocol.NewSubscriptionGroupConfig(group)
+		g.ConsumeEnable, g.Attributes = enabled, attributes
+		if _, err := groupadmin.SetGroup(t.Context(), a, admin.Target{}, g); err != nil {
+			t.Fatal(err)
+		}
+	}
+	handle := func(context.Context, *client.Received) error { return nil }
+
+	define("disabled", false, nil)
+	m := consumer(t, c, "disabled", "Orders", handle)
+	testrun.Eventually(t, "the refusal", func() bool { return client.CodeOf(m.Err()) == client.CodeNoPermission })
+	define("disabled", true, nil)
+	testrun.Eventually(t, "its end", func() bool { return m.Err() == nil })
+
+	define("all", true, map[string]string{"+deliver.to": "all"})
+	unfit, err := client.NewConsumer("all", connectTo(t, c), client.Subscribe("Orders", client.Filter{}, handle))
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	if err := unfit.Run(ctx); !errors.Is(err, protocol.ErrDeliversToAll) {
+		t.Errorf("Run: %v", err)
 	}
 }
 
