@@ -110,6 +110,12 @@ func (b *Broker) createPermits(_ context.Context, d *Deps) error {
 		Leads:   b.state.Leads,
 		Filter:  b.newReadFilters().ForStore,
 		Memory:  memory,
+
+		Topics:        b.topics,
+		Store:         b.store,
+		StoreHost:     b.storeHost,
+		PropertyLimit: func() int { return b.cfg.Load().Store.PropertyLimit() },
+		DeadLetter:    b.metrics.DeadLetters.Inc,
 	})
 	// Until the upgrade is finished, a slave relies on the members that it inherits.
 	record := func(change []byte) (done bool) {
@@ -198,6 +204,7 @@ func (b *Broker) newReader(pacer consume.Pacer) *consume.Reader {
 		Broadcast:    b.broadcast,
 		Divider:      b.canary.Divider(),
 		Starts:       b.state,
+		NewQueues:    b.newQueues,
 	})
 }
 

@@ -85,9 +85,6 @@ func PlanExpand(ctx context.Context, a *admin.Conn, t admin.Target, topic string
 
 // Expand adds queues to a topic so that no consumer group misses a message in them: the queues can first only be read, then every
 // group gets an offset in them, and then producers can write to them.
-//
-// Consumers in the mode BROADCASTING store their offsets themselves. Those that start at the end of a queue miss
-// messages that are sent before they know the queue.
 func Expand(ctx context.Context, a *admin.Conn, topic string, changes []topicadmin.QueueChange) ([]admin.Broker, error) {
 	if len(changes) == 0 {
 		return nil, nil

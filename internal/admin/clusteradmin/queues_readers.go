@@ -26,7 +26,8 @@ const (
 	definitionPause = 50 * time.Millisecond
 )
 
-// readersOf returns the settings of the groups that consume a topic, and of their lanes.
+// readersOf returns the settings of the groups that consume a topic, and of their lanes. It leaves out groups in the
+// mode BROADCASTING, in which an offset would be a lag without end.
 func readersOf(
 	ctx context.Context, a *admin.Conn, cluster admin.Target, topic string,
 ) (readers []*protocol.SubscriptionGroupConfig, err error) {
@@ -49,7 +50,11 @@ func readersOf(
 				settings = c
 			}
 		}
-		readers = append(readers, settings)
+		// After an error, the group counts: an offset too many does less harm than a missing one.
+		members, _ := groupadmin.ReadMembers(ctx, a, cluster, name)
+		if members == nil || members.Model != protocol.Broadcasting || startedByBroker(settings) {
+			readers = append(readers, settings)
+		}
 	}
 	return readers, nil
 }

@@ -235,6 +235,9 @@ func (h *Reader) find(p *attempt) (slow bool, err error) {
 		h.setMoved(p, p.grant.Offset)
 		return false, nil
 	}
+	if first && h.startsLate(p) {
+		return false, nil
+	}
 	if !first && p.held.beyondEnd {
 		// The pull may have arrived while there was no master, with an offset from messages that are lost. Make
 		// the client pull again, because only new pulls are checked for that (see package cutover).

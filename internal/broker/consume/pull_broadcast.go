@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
+	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -46,4 +47,20 @@ func (h *Reader) recordBroadcast(p *attempt) {
 		at = p.result.Next
 	}
 	h.d.Broadcast.Pulled(&p.puller, at)
+}
+
+// startsLate sets a result without messages that makes a client in the mode BROADCASTING go back, if it has begun at the
+// end of a new queue. "Offset moved" would not work: Java's client would forget the queue, and begin at its end again.
+func (h *Reader) startsLate(p *attempt) bool {
+	if !h.d.NewQueues.AwaitsBroadcasters() {
+		return false
+	}
+	client := protocol.Broadcaster{Group: p.group.GroupName}
+	client.Client, _ = p.Identity()
+	start, missed := h.d.NewQueues.MissedStart(client, p.topic.TopicName, p.req.QueueID, p.req.QueueOffset)
+	if missed {
+		h.setMoved(p, start)
+		p.result.Status = store.NoMatchedMessage
+	}
+	return missed
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
 	"github.com/goddard-mq/goddard/internal/broker/consume/longpoll"
+	"github.com/goddard-mq/goddard/internal/broker/consume/newqueue"
 	"github.com/goddard-mq/goddard/internal/broker/consume/permit"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
@@ -86,6 +87,7 @@ type Deps struct {
 	Broadcast    *offset.Broadcast
 	Divider      *split.Divider
 	Starts       Starts
+	NewQueues    *newqueue.Starter
 	// Refusal, if set, returns the reason why the broker serves no pulls now, or nil if it serves them.
 	Refusal func() *protocol.Error
 }

@@ -44,7 +44,7 @@ func (s *groupSettings) addTo(flags *pflag.FlagSet) {
 		"number of retries before a failed message becomes a dead letter; 0 means no retries; "+
 			"classic Java push consumers use their own maxReconsumeTimes instead")
 	flags.Int32Var(&s.retryQueues, "retry-queues", protocol.DefaultRetryQueueNums,
-		"number of queues of the retry topic; with 0, failed messages are dropped")
+		"number of queues of the retry topic; with 0, failed messages become dead letters at once")
 	flags.StringArrayVarP(&s.attributes, "attribute", "a", nil, "attribute as NAME=VALUE, such as lite.bind.topic=chats, or -NAME to remove one; can be repeated")
 	s.lane.addTo(flags)
 }

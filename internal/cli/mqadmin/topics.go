@@ -72,6 +72,12 @@ func updateTopic(c *call) error {
 	}
 	cfg.Order = c.isTrue("o", false)
 	addAttributes(cfg.Attributes, c.get("a", ""))
+	if _, given := c.values["r"]; !given {
+		cfg.ReadQueueNums = max(cfg.ReadQueueNums, cfg.WriteQueueNums)
+	}
+	if _, given := c.values["o"]; !given {
+		cfg.Order = c.isOrdered(t, cfg.TopicName)
+	}
 	brokers, err := c.setTopic(t, cfg)
 	for _, b := range brokers {
 		c.printf("create topic to %s success.\n", b.Addr)
@@ -102,6 +108,17 @@ func (c *call) setTopic(t admin.Target, cfg *protocol.TopicConfig) ([]admin.Brok
 		warnings.Notify(c.admin)
 	}
 	return brokers, err
+}
+
+// isOrdered reports whether a topic exists, and is ordered at a broker. The change that follows reports any error.
+func (c *call) isOrdered(t admin.Target, topic string) bool {
+	configs, _ := topicadmin.TopicConfigs(c.ctx, c.admin, t, topic)
+	for _, cfg := range configs {
+		if cfg.Order {
+			return true
+		}
+	}
+	return false
 }
 
 // addOrder stores the number of queues of an ordered topic in the name servers, from which ordered producers read it. With one

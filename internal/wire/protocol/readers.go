@@ -21,9 +21,17 @@ type TopicReaders struct {
 	// Groups has the consumer groups and lanes with offsets in the topic.
 	Groups  []string      `json:"groups"`
 	Members []TopicMember `json:"members"`
+	// Broadcasters has the connected clients in the mode BROADCASTING, which keep their own offsets.
+	Broadcasters []Broadcaster `json:"broadcasters,omitempty"`
 	// Definitions has the settings of all groups with a Delivery and of their bases, whichever topics they read. They
 	// are in the order in which a broker must create them.
 	Definitions []*SubscriptionGroupConfig `json:"definitions"`
+}
+
+// Broadcaster is a client of a consumer group in the mode BROADCASTING.
+type Broadcaster struct {
+	Group  string `json:"group"`
+	Client string `json:"client"`
 }
 
 // TopicMember is a member of a group with deliver.to=all that reads a topic.

@@ -18,11 +18,12 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// member is a client of a consumer group, with its own connection. It reads queue 0 of one topic.
+// member is a client of a consumer group, with its own connection. It reads one queue of one topic.
 type member struct {
 	*release
 	id      string
 	topic   string
+	queue   int32
 	data    protocol.ConsumerData
 	kind    string // is the type of expression
 	filter  string
@@ -72,7 +73,7 @@ func (m *member) pullAt(offset int64, wait time.Duration) string {
 		flag = protocol.PullSuspend
 	}
 	resp := m.call(protocol.PullMessage, fields{
-		"consumerGroup": m.data.GroupName, "topic": m.topic, "queueId": 0, "queueOffset": offset, "maxMsgNums": 32,
+		"consumerGroup": m.data.GroupName, "topic": m.topic, "queueId": m.queue, "queueOffset": offset, "maxMsgNums": 32,
 		"sysFlag": flag, "commitOffset": 0, "suspendTimeoutMillis": wait.Milliseconds(), "subVersion": m.version,
 		"expressionType": m.kind,
 	})

@@ -140,9 +140,10 @@ func TestWaitIsExplainedAndEnds(t *testing.T) {
 		old.subscribe("p")
 		wider.subscribe("p || r")
 		time.Sleep(40 * time.Second)
-		r.is(old.pullAt(1, 0), "p2 >3")
+		r.is(old.pullAt(1, 5*time.Second), "p2 >3")
+		r.gets(protocol.GroupTools, protocol.DeadLetterTopic(base), "r1")
 		r.is(r.fault(base, protocol.FaultBlockedByFilters).Text, "")
-		if f := r.fault(base, protocol.FaultUnequalSubscriptions); !strings.Contains(f.Text, "the group skips") {
+		if f := r.fault(base, protocol.FaultUnequalSubscriptions); !strings.Contains(f.Text, "becomes a dead letter") {
 			r.Errorf("after the timeout, the fault is %+v", f)
 		}
 
@@ -150,6 +151,22 @@ func TestWaitIsExplainedAndEnds(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		wider.subscribe("p || r")
 		r.is(old.pullAt(1, 0), ">1") // The next deployment has its own time.
+	})
+}
+
+func TestPopPassesDeadLettersAfterTheTimeout(t *testing.T) {
+	rollOut(t, func(r *release) {
+		old := r.member(base, "old").subscribe("p")
+		wider := r.member(base, "wider").subscribe("p || r")
+		r.sendsTagged("r1 p1 r2 x1 p2")
+		for range 2 {
+			r.is(old.pop(0), "")
+			time.Sleep(50 * time.Second)
+			old.subscribe("p")
+			wider.subscribe("p || r")
+		}
+		r.is(old.pop(5*time.Second), "p1 p2")
+		r.gets(protocol.GroupTools, protocol.DeadLetterTopic(base), "r1 r2")
 	})
 }
 

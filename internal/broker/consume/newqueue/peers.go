@@ -70,6 +70,7 @@ func (p Peers) Readers(ctx context.Context, topics []string) []Readers {
 			mu.Lock()
 			results[i].Groups = append(results[i].Groups, found.Groups...)
 			results[i].Members = append(results[i].Members, found.Members...)
+			results[i].Broadcasters = append(results[i].Broadcasters, found.Broadcasters...)
 			results[i].Definitions = append(results[i].Definitions, found.Definitions...)
 			if matters {
 				results[i].Err = fmt.Errorf("topic %s at %s: %w", topic, name, err)

@@ -11,6 +11,8 @@
 //
 // A group that has subscribed to a topic before it existed counts as an existing reader (subscribers.go).
 //
+// Clients in the mode BROADCASTING have no offsets at the broker, and get their start with a pull (broadcasters.go).
+//
 // Without controllers, nobody has told a new broker group of lanes, broadcasting groups and lite groups. So it also
 // copies their settings from the others (definitions.go).
 //
@@ -60,14 +62,16 @@ type Starter struct {
 	d    Deps
 	wake chan struct{}
 
-	// mu guards unsettled, which is keyed by topic. No other lock is taken while it is held.
+	// mu guards unsettled, which is keyed by topic, and growths. No other lock is taken while it is held.
 	mu        sync.Mutex
 	unsettled map[string]*unsettled
+	growths   growths
 }
 
 // New returns a Starter, and adds it to the state of the broker.
 func New(d Deps) *Starter {
 	s := &Starter{d: d, wake: make(chan struct{}, 1), unsettled: map[string]*unsettled{}}
+	s.growths.byTopic = map[string][]*growth{}
 	d.State.Add(state.Component{Name: "offsets in new queues", Lead: s.lead, Run: s.run})
 	return s
 }
@@ -77,6 +81,7 @@ func New(d Deps) *Starter {
 func (s *Starter) Expanding(list []topic.Replacement) {
 	read := false
 	for _, r := range list {
+		s.awaitInNewQueues(r.Old.TopicName, max(r.Old.ReadQueueNums, 0), r.New.ReadQueueNums)
 		if s.expand(r.Old, r.New.ReadQueueNums) {
 			read = true
 		}

@@ -199,7 +199,7 @@ func TestStartOfAGroupWithoutOffset(t *testing.T) {
 	send := func(m *master) { m.Send("orders", 0, 3) }
 	purge := func(m *master) { m.Purge("orders") }
 	hourPasses := func(m *master) { m.Pass(newTime) }
-	peerIsDown := func(m *master) { m.starter.add("orders", true) }
+	peerIsDown := func(m *master) { m.starter.add("orders", &unsettled{created: true}) }
 	refuse := func(m *master) { m.refusal = &protocol.Error{Code: protocol.SystemBusy} }
 	type steps = []func(m *master)
 	for situation, row := range map[string]struct {

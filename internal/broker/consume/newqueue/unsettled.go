@@ -45,6 +45,8 @@ type unsettled struct {
 	// enrolled has the members that earlier attempts have enrolled. They must not return after their expiry. Only
 	// Starter.run uses it.
 	enrolled map[memberKey]bool
+	// awaited has the clients in the mode BROADCASTING that are known already. Only Starter.run uses it.
+	awaited map[protocol.Broadcaster]bool
 }
 
 type memberKey struct{ group, client string }
@@ -60,13 +62,15 @@ func (s *Starter) Created(c *topic.Config) {
 		return
 	}
 	s.startSubscribers(c)
+	awaited := map[protocol.Broadcaster]bool{}
+	s.awaitInNewTopic(c.TopicName, c.ReadQueueNums, s.d.Local.Broadcasters(c.TopicName), awaited)
 	if s.spansBrokers(c.TopicName) {
-		s.add(c.TopicName, true)
+		s.add(c.TopicName, &unsettled{created: true, awaited: awaited})
 	}
 }
 
-func (s *Starter) add(name string, created bool) {
-	u := &unsettled{created: created, enrolled: map[memberKey]bool{}}
+func (s *Starter) add(name string, u *unsettled) {
+	u.enrolled = map[memberKey]bool{}
 	u.asked, u.endWait = context.WithTimeout(context.Background(), answerWait)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -85,7 +89,7 @@ func (s *Starter) lead() error {
 	})
 	slices.SortFunc(unread, func(a, b *topic.Config) int { return cmp.Compare(b.Since, a.Since) })
 	for _, c := range unread[:min(len(unread), maxResumed)] {
-		s.add(c.TopicName, false)
+		s.add(c.TopicName, &unsettled{})
 	}
 	return nil
 }
@@ -209,6 +213,9 @@ func (s *Starter) settle(ctx context.Context, again bool) (err error) {
 		if c == nil || s.find(name) != u { // the topic was deleted
 			readers = Readers{}
 		} else {
+			if u.created {
+				s.awaitInNewTopic(name, c.ReadQueueNums, readers.Broadcasters, u.awaited)
+			}
 			enrolled, failed := s.enroll(c, u, readers.Members)
 			changed = s.start(c, readers.Groups) || enrolled || changed
 			readers.Err = cmp.Or(readers.Err, undefined, failed)

@@ -87,7 +87,7 @@ func (g *Grant) Read(dst []byte, r *store.ReadRequest) (records []byte, res stor
 	}
 	res, waits := g.mismatch.Read(r, g.unfiltered, read)
 	if waits {
-		retryAfter = rollout.Pause
+		retryAfter = g.mismatch.Pause()
 	}
 	return records, res, retryAfter
 }

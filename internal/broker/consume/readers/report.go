@@ -15,7 +15,7 @@ import (
 
 // Report returns the response to protocol.ListReaders.
 func (l *List) Report(h *protocol.ListReadersHeader) *protocol.TopicReaders {
-	report := new(protocol.TopicReaders)
+	report := &protocol.TopicReaders{Broadcasters: l.Broadcasters(h.Topic)}
 	for _, r := range l.Of(h.Topic) {
 		if r.Member != nil {
 			report.Members = append(report.Members, *r.Member)
@@ -27,6 +27,22 @@ func (l *List) Report(h *protocol.ListReadersHeader) *protocol.TopicReaders {
 		report.Definitions = l.definitions()
 	}
 	return report
+}
+
+// Broadcasters returns the clients that subscribe to a topic in the mode BROADCASTING, and keep their own offsets.
+func (l *List) Broadcasters(topic string) (list []protocol.Broadcaster) {
+	for _, name := range l.Clients.GroupsOf(topic) {
+		c := l.Clients.Consumers(name)
+		if c == nil || l.Groups.Get(name).DeliversToAll() {
+			continue
+		}
+		for _, m := range c.Members {
+			if _, model, _ := l.Clients.Joined(name, m.ID); model == protocol.Broadcasting {
+				list = append(list, protocol.Broadcaster{Group: name, Client: m.ID})
+			}
+		}
+	}
+	return list
 }
 
 // definitions returns protocol.TopicReaders.Definitions. Lanes come after their bases, and by age, because the oldest

@@ -10,8 +10,8 @@
 //   - A member that wants the message reads the queue. For POP consumers, that is the next pop of such a member. A pull
 //     consumer gets the queue only in a rebalance, usually when the last old member has stopped.
 //   - No member wants the message any more, because those that did have left or are paused.
-//   - The filters have differed for filterRolloutTimeout. The group then skips such messages, and the broker logs an
-//     event.
+//   - The filters have differed for filterRolloutTimeout. Such messages then become dead letters (overdue.go), and
+//     the broker logs an event.
 //
 // Service.Find returns the Mismatch of a group in a topic, and package permit applies it to each read. Package
 // groupcheck reports the queues that wait.

@@ -27,11 +27,13 @@ const (
 // The read then ends before each message about which the members disagree.
 //
 // If waits is true, the result says that there is no new message. No arrival announces the end of that wait, so the
-// caller must try again after Pause.
+// caller must try again after Mismatch.Pause.
 func (m *Mismatch) Read(r *store.ReadRequest, unfiltered bool, read func() store.ReadResult) (res store.ReadResult, waits bool) {
 	own := r.Filter
 	filterTime := r.FilterTime
 	g := &guard{request: r, own: own, unfiltered: unfiltered, members: m.filtersIn(r.Topic)}
+	queue := store.QueueName{Topic: r.Topic, QueueID: r.QueueID}
+	g.buried, g.job = m.overdue(queue)
 	if own != nil || unfiltered {
 		r.Filter = g
 		r.FilterTime = cmp.Or(filterTime, maxFilterTime)
@@ -45,11 +47,22 @@ func (m *Mismatch) Read(r *store.ReadRequest, unfiltered bool, read func() store
 	if stopped {
 		res.Next = max(g.stopAt, r.Offset)
 	}
-	m.note(store.QueueName{Topic: r.Topic, QueueID: r.QueueID}, res.Next, stopped)
+	if stopped && g.job != nil {
+		m.service.submit(g.job)
+	}
+	m.note(queue, res.Next, stopped)
 	if stopped && res.Count == 0 && res.Next == r.Offset {
 		return store.ReadResult{Status: store.OffsetOverflowOne, Next: r.Offset, Min: res.Min, Max: res.Max}, true
 	}
 	return res, false
+}
+
+// Pause returns the time after which a request that waits at a message is tried again.
+func (m *Mismatch) Pause() time.Duration {
+	if m.Overdue && m.service.d.Leads() {
+		return overduePause
+	}
+	return Pause
 }
 
 // Wants reports whether any member wants a message with these properties.
@@ -76,6 +89,8 @@ type guard struct {
 	own        store.Filter // is nil if the reader gets all messages
 	unfiltered bool
 	members    []store.Filter
+	buried     map[int64]bool // has the queue offsets that are dead letters
+	job        *job           // collects further dead letters; it is nil before the timeout
 
 	stopped bool
 	stopAt  int64 // is the queue offset of the message at which the queue must wait, if stopped is true
@@ -86,7 +101,7 @@ func (g *guard) NeedsProperties() bool { return true }
 func (g *guard) MatchProperties(properties []byte) bool { return matches(g.own, properties) }
 
 func (g *guard) MatchTags(code int64) bool {
-	if g.stopped {
+	if g.stopped && !g.job.hasRoom() {
 		return false
 	}
 	for _, f := range g.members {
@@ -107,14 +122,22 @@ func (g *guard) MatchRecord(r *message.Record) bool {
 	}
 	wanted := g.MatchProperties(r.Properties)
 	if wanted && !g.unfiltered {
-		return true
+		return !g.stopped
 	}
 	n := countMatches(g.members, r.Properties)
 	if n == 0 || (wanted && n == len(g.members)) {
-		return wanted
+		return wanted && !g.stopped
 	}
-	g.stopped = true
-	g.stopAt = offset
+	if g.buried[offset] {
+		return false
+	}
+	if !g.stopped {
+		g.stopped = true
+		g.stopAt = offset
+	}
+	if g.job.hasRoom() {
+		g.job.add(offset, r)
+	}
 	return false
 }
 

@@ -6,8 +6,10 @@ package rollout
 import (
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -24,6 +26,7 @@ type billing struct {
 	service *Service
 	timeout time.Duration
 	slave   bool
+	dead    atomic.Int64
 	conns   []group.Peer
 }
 
@@ -35,9 +38,15 @@ func run(t *testing.T, situation string, expressions []string, test func(b *bill
 			Logger:  p.Logger,
 			Groups:  p.Groups,
 			Members: p.Members,
+			Topics:  p.Topics,
+			Store:   p.Store,
 			Timeout: func() time.Duration { return b.timeout },
 			Leads:   func() bool { return !b.slave },
-			Filter:  func(_, _, _, expression string) (store.Filter, error) { return parse(expression) },
+
+			StoreHost:     func() netip.AddrPort { return netip.MustParseAddrPort("127.0.0.1:10911") },
+			PropertyLimit: func() int { return message.MaxProperties },
+			DeadLetter:    func() { b.dead.Add(1) },
+			Filter:        func(_, _, _, expression string) (store.Filter, error) { return parse(expression) },
 		})
 		p.PutGroup("billing")
 		for _, expression := range expressions {
@@ -245,7 +254,7 @@ func TestWaits(t *testing.T) {
 
 func TestTimeout(t *testing.T) {
 	t.Parallel()
-	const skips = "so it skips messages from now on"
+	const warning = "so it makes dead letters from now on"
 	members := []string{"A", "A||B"}
 	run(t, "the master warns once, even if nobody reads", members, func(b *billing) {
 		b.timeout = time.Minute
@@ -258,18 +267,36 @@ func TestTimeout(t *testing.T) {
 		b.Want("the number of waiting queues", len(m.Waits()), "1")
 		b.WantLog()
 		b.Pass(time.Second)
-		b.WantLog(skips)
+		b.WantLog(warning)
 		b.Want("the waiting queues", m.Waits(), "[]")
 		b.Pass(time.Minute)
-		b.Want("a mismatch", b.find() != nil, "false")
+		b.Want("overdue", b.find().Overdue, "true")
 		b.WantLog()
 	})
-	run(t, "a slave is silent", members, func(b *billing) {
+	run(t, "a queue passes a message when it is a dead letter", members, func(b *billing) {
+		b.timeout = time.Minute
+		b.send("orders", 0, "ABCABA")
+		b.find()
+		b.Pass(time.Minute)
+		b.Want("the first read", b.read(store.ReadRequest{Topic: "orders"}, "A"), "1 messages, next 1")
+		b.Want("before the copies are stored", b.read(store.ReadRequest{Topic: "orders", Offset: 1}, "A"), "waits at 1")
+		b.Go(b.service.Run)
+		b.Pass(time.Second)
+		b.Want("afterwards", b.read(store.ReadRequest{Topic: "orders", Offset: 1}, "A"), "2 messages, next 6")
+		b.Want("the dead letters", b.dead.Load(), "2")
+		b.WantLog(warning, "topic created")
+	})
+	run(t, "a slave is silent, and keeps waiting", members, func(b *billing) {
+		b.Go(b.service.Run)
+		b.send("orders", 0, "B")
 		b.slave = true
 		b.timeout = time.Minute
 		b.find()
 		b.Pass(time.Minute)
-		b.Want("a mismatch", b.find() != nil, "false")
+		for range 2 {
+			b.Want("the read", b.read(store.ReadRequest{Topic: "orders"}, "A"), "waits at 0")
+			b.Pass(time.Second)
+		}
 		b.WantLog()
 	})
 	run(t, "each deployment gets the whole time", members, func(b *billing) {

@@ -8,12 +8,16 @@ import (
 	"context"
 	"log/slog"
 	"maps"
+	"net/netip"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
+	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/observe/events"
+	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/vsync"
@@ -28,9 +32,16 @@ type Deps struct {
 	Logger  *slog.Logger
 	Groups  *group.Table
 	Members *group.Members
+	Topics  *topic.Table
+	Store   *store.Store
+	// StoreHost and PropertyLimit return the broker's address and the most bytes of properties, for dead letters.
+	StoreHost     func() netip.AddrPort
+	PropertyLimit func() int
+	// DeadLetter is called for each dead letter.
+	DeadLetter func()
 	// Timeout returns the setting filterRolloutTimeout.
 	Timeout func() time.Duration
-	// Leads reports whether the broker is the master. Slaves apply the same rule, but log no event.
+	// Leads reports whether the broker is the master. The queues of a slave also wait after the timeout.
 	Leads func() bool
 	// Filter returns the filter for an expression, or nil if all messages match.
 	Filter func(group, topic, kind, expression string) (store.Filter, error)
@@ -40,8 +51,10 @@ type Deps struct {
 
 // Service tracks the consumer groups whose members have different filters. Its methods may be called concurrently.
 type Service struct {
-	d    Deps
-	wake chan struct{}
+	d     Deps
+	wake  chan struct{}
+	jobs  chan *job
+	fault faultlog.Fault
 
 	// mu guards rollouts and their fields. No other lock is taken while it is held.
 	mu       vsync.Mutex
@@ -55,6 +68,9 @@ type rollout struct {
 	since    time.Time
 	timedOut bool
 	waits    map[store.QueueName]Wait
+	// burying has the queues with a job. buried has the offsets of each queue's last job; these sets never change.
+	burying map[store.QueueName]bool
+	buried  map[store.QueueName]map[int64]bool
 }
 
 // Wait is a queue that waits at a message. For POP consumers, the queue can be that of a retry topic.
@@ -66,8 +82,10 @@ type Wait struct {
 
 // Mismatch is the different filters of a group for a topic, at one moment.
 type Mismatch struct {
-	// Left is the time after which the group skips messages if the filters still differ.
+	// Left is the time after which the group makes dead letters if the filters still differ.
 	Left time.Duration
+	// Overdue is true if that time is over.
+	Overdue bool
 
 	service *Service
 	rollout *rollout
@@ -77,7 +95,7 @@ type Mismatch struct {
 
 // New returns a Service. The caller must call Run.
 func New(d Deps) *Service {
-	return &Service{d: d, wake: make(chan struct{}, 1), rollouts: map[subscription]*rollout{}}
+	return &Service{d: d, wake: make(chan struct{}, 1), jobs: make(chan *job, maxJobs), rollouts: map[subscription]*rollout{}}
 }
 
 // Find returns the mismatch for which the queues of a group wait in a topic, or nil. While the members have equal
@@ -92,7 +110,12 @@ func (s *Service) Find(g *group.Config, topic string) *Mismatch {
 	s.mu.Lock()
 	r := s.rollouts[key]
 	if r == nil {
-		r = &rollout{since: time.Now(), waits: map[store.QueueName]Wait{}}
+		r = &rollout{
+			since:   time.Now(),
+			waits:   map[store.QueueName]Wait{},
+			burying: map[store.QueueName]bool{},
+			buried:  map[store.QueueName]map[int64]bool{},
+		}
 		s.rollouts[key] = r
 		background.Notify(s.wake)
 		if s.d.Memory != nil {
@@ -108,14 +131,11 @@ func (s *Service) Find(g *group.Config, topic string) *Mismatch {
 	s.mu.Unlock()
 
 	if timesOut && s.d.Leads() {
-		s.d.Logger.Warn("the members of a group still have different filters, so it skips messages from now on: "+
-			"give all members the same filter, and reset the offsets to this time",
+		s.d.Logger.Warn("the members of a group still have different filters, so it makes dead letters from now on: "+
+			"give all members the same filter, and resend the dead letters",
 			"group", key.group, "topic", topic, "waited", timeout, events.Deletion.Attr())
 	}
-	if left <= 0 {
-		return nil
-	}
-	return &Mismatch{Left: left, service: s, rollout: r, group: key.group, filters: filters}
+	return &Mismatch{Left: max(left, 0), Overdue: left <= 0, service: s, rollout: r, group: key.group, filters: filters}
 }
 
 // FiltersDiffer reports whether the queues of a group have a reason to wait in a topic, whatever filterRolloutTimeout is.
@@ -158,8 +178,12 @@ func (s *Service) differentFilters(g *group.Config, topic string) (filters []sto
 	return filters
 }
 
-// Run notices when filters are equal again or time out, also in groups that read nothing. It returns when ctx ends.
+// Run notices when filters are equal again or time out, also in groups that read nothing. It also stores the dead
+// letters, and returns when ctx ends.
 func (s *Service) Run(ctx context.Context) error {
+	var jobs sync.WaitGroup
+	defer jobs.Wait()
+	jobs.Go(func() { s.runJobs(ctx) })
 	for {
 		select {
 		case <-ctx.Done():

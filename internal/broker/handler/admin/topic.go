@@ -78,6 +78,7 @@ func (h *TopicHandler) Update(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, err
 	}
 	forced := isForced(x)
+	h.Queues.Complete(c, isDeliberate(x))
 	preview := func(before *protocol.TopicConfig) (*protocol.TopicConfig, error) {
 		if req.New && before != nil {
 			return h.Topics.Preview(before, topic.KeepReadable(before, c), changes)
@@ -100,6 +101,12 @@ func (h *TopicHandler) Update(x *remoting.Exchange) (*remoting.Command, error) {
 	request.Topics = []protocol.ProposedTopic{protocol.ProposeTopic(c, false)}
 	request.Topics[0].Attributes = changes
 	return h.Sharing.serve(x, guarded(h.Guard, change, request, always(request)))
+}
+
+// isDeliberate reports whether a request is forced, or comes from one of Goddard's tools. These read a topic's settings
+// before they change some of them. rocketmq-client-go reports a version of RocketMQ 4.
+func isDeliberate(x *remoting.Exchange) bool {
+	return isForced(x) || (x.Request.Language == remoting.LanguageGo && x.Request.Version >= protocol.V5_0_0)
 }
 
 // SetNumbers serves protocol.SetQueueNumbers.
@@ -180,6 +187,7 @@ func (h *TopicHandler) UpdateList(x *remoting.Exchange) (*remoting.Command, erro
 	}
 	request := &lossguard.Request{Forced: isForced(x)}
 	for _, c := range req.TopicConfigList {
+		h.Queues.Complete(c, isDeliberate(x))
 		request.Topics = append(request.Topics, protocol.ProposeTopic(c, false))
 	}
 	change := scoped{execute: func() (*remoting.Command, error) {

@@ -145,7 +145,8 @@ func (h *HeartbeatHandler) FindGroups(cfg *brokerconfig.Config, client *remoting
 		if c.UnitMode {
 			flag = protocol.TopicFlagUnitSub
 		}
-		retry := h.Topics.EnsureRetryIf(h.Groups.Exists, c.GroupName, g.RetryQueueNums, ordered, flag)
+		// A group without retries needs one queue for the dead letters that an operator resends.
+		retry := h.Topics.EnsureRetryIf(h.Groups.Exists, c.GroupName, max(g.RetryQueueNums, 1), ordered, flag)
 		if retry == nil {
 			continue
 		}

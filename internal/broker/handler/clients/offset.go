@@ -88,7 +88,7 @@ func (h *OffsetHandler) query(x *remoting.Exchange, inline bool) (*remoting.Comm
 	if start, ok := h.Starter.StartOffset(name, string(req.ConsumerGroup), req.QueueID); ok {
 		return offsetAnswer(start), nil
 	}
-	if !req.SetZeroIfNotFound {
+	if !req.SetZeroIfNotFound || h.startsAtTime(name, req.ConsumerGroup) {
 		return handler.Refusal(protocol.QueryNotFound, "Not found, do not set to zero, maybe this group boot first"), nil
 	}
 	first, end := h.Store.QueueRange(name, req.QueueID)
@@ -107,6 +107,13 @@ func (h *OffsetHandler) query(x *remoting.Exchange, inline bool) (*remoting.Comm
 		return offsetAnswer(0), nil
 	}
 	return handler.Refusal(protocol.QueryNotFound, "Not found, V3_0_6_SNAPSHOT maybe this group consumer boot first"), nil
+}
+
+// startsAtTime reports whether the members of a group have chosen a time at which they start in a topic. They look that
+// time up only if the broker has no offset for them. In a retry topic, they would start at the end instead.
+func (h *OffsetHandler) startsAtTime(topic string, group []byte) bool {
+	members := h.Members.ConsumersBytes(group)
+	return members != nil && members.From == protocol.ConsumeFromTimestamp && !protocol.IsRetryTopic(topic)
 }
 
 // QueryInline serves protocol.QueryConsumerOffset without blocking.

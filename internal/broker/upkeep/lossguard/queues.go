@@ -58,6 +58,20 @@ func NewQueues(d QueuesDeps) *Queues {
 	return &Queues{d: d, wake: make(chan struct{}, 1), closing: map[string]bool{}}
 }
 
+// Complete corrects the settings in a request for a topic, where they follow from a client's defaults and nobody means
+// them. Each queue for writing becomes readable. RocketMQ's tools and clients send order=false unless they are told
+// otherwise, so only Goddard's own tools, and forced requests, are deliberate and can end the order.
+func (q *Queues) Complete(c *protocol.TopicConfig, deliberate bool) {
+	if !q.d.Refuses() {
+		return
+	}
+	c.ReadQueueNums = max(c.ReadQueueNums, c.WriteQueueNums)
+	if before := q.d.Topics.Get(c.TopicName); before != nil && before.Order && !c.Order && !deliberate {
+		c.Order = true
+		q.d.Logger.Info("topic stays ordered; to end that, run 'goddard topic update "+c.TopicName+" --order=false'", "topic", c.TopicName)
+	}
+}
+
 // mayKeepQueues reports whether a change removes readable queues that can run empty, because nobody will write to them.
 func mayKeepQueues(before, next *protocol.TopicConfig) bool {
 	return next.ReadQueueNums < before.ReadQueueNums && next.ReadQueueNums >= max(next.WriteQueueNums, 0)

@@ -23,7 +23,7 @@ type FilterWait struct {
 	Messages int64 // counts the messages from that one on
 }
 
-// readRollouts sets Mismatch.Left and Mismatch.Waits.
+// readRollouts sets Mismatch.Left, Mismatch.Overdue and Mismatch.Waits.
 func (r *reader) readRollouts(settings *group.Config) {
 	for i := range r.group.Mismatches {
 		m := &r.group.Mismatches[i]
@@ -31,7 +31,7 @@ func (r *reader) readRollouts(settings *group.Config) {
 		if found == nil {
 			continue
 		}
-		m.Left = found.Left
+		m.Left, m.Overdue = found.Left, found.Overdue
 		for _, w := range found.Waits() {
 			_, end := r.Store.QueueRange(w.Topic, w.QueueID)
 			if end > w.Offset && time.Since(w.Since) >= minFilterWait {
@@ -57,7 +57,7 @@ func (p *pass) checkFilterWaits(g *Group, m *Mismatch) {
 	f.Since = oldest.Since.UnixMilli()
 	f.Text = fmt.Sprintf("queue %d of topic %s waits at offset %d, because only a member with another filter wants "+
 		"that message; queues that wait: %d, messages: %d; finish the deployment, or run 'goddard group pause %s "+
-		"--member MEMBER' for the members with the old filter; otherwise such messages are skipped in %s "+
+		"--member MEMBER' for the members with the old filter; otherwise such messages become dead letters in %s "+
 		"(filterRolloutTimeout)",
 		oldest.QueueID, oldest.Topic, oldest.Offset, len(m.Waits), f.Waiting, g.Name, m.Left.Round(time.Second))
 	p.add(f, "")

@@ -145,6 +145,8 @@ func (m *Mismatch) effect(g *Group) string {
 		effects = append(effects, "messages wait in the queues that are assigned to members without the topic")
 	}
 	switch filtersDiffer := !m.lacksSubscriber() || len(m.Subscriptions) > 2; {
+	case m.Overdue:
+		effects = append(effects, "each message that only another member wants becomes a dead letter")
 	case m.Left > 0:
 		effects = append(effects, "a queue waits at each message that only another member wants")
 	case filtersDiffer && !g.Broadcasts:

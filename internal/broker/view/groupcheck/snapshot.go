@@ -80,6 +80,8 @@ type Mismatch struct {
 	// Left is how much longer queues wait for members with other filters, or 0 if they do not. Waits lists such queues.
 	Left  time.Duration
 	Waits []FilterWait
+	// Overdue is true if that time is over, so that the group makes dead letters.
+	Overdue bool
 }
 
 // Subscription is a filter expression and the clients that subscribe with it.
