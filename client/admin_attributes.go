@@ -84,8 +84,8 @@ func (a *Admin) ForceTopicAttributes(ctx context.Context, topic string, attribut
 }
 
 // SetTopicAttributes changes attributes of a topic at all brokers that have the topic. A change can delete messages, for
-// example if it shortens "reserve.time", the topic's retention time. If some of them are unread and the cluster has the
-// safe defaults, the error wraps [ErrWouldLoseMessages]. Other clusters make the change.
+// example if it shortens "reserve.time", the topic's retention time. If some of them are unread, the error wraps
+// [ErrWouldLoseMessages]. Java brokers, and those with refuseLossyChanges=false, make the change.
 func (a *Admin) SetTopicAttributes(ctx context.Context, topic string, attributes Attributes) error {
 	op := "set attributes of topic " + topic
 	configs, err := topicadmin.TopicConfigsToChange(ctx, a.a, a.oneCluster(), a.cfg.cluster.fullName(topic))

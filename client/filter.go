@@ -25,7 +25,7 @@ func Tags(expression string) Filter {
 }
 
 // SQL returns a filter that selects the messages whose properties match an SQL92 condition, such as "price > 3 AND
-// region IS NOT NULL". Brokers with RocketMQ's defaults need the setting enablePropertyFilter=true. Creating a client
+// region IS NOT NULL". Java brokers need the setting enablePropertyFilter=true. Creating a client
 // fails if the condition is invalid, or if no message can ever match it.
 func SQL(condition string) Filter {
 	return Filter{kind: protocol.ExpressionSQL92, text: condition}

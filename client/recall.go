@@ -20,7 +20,7 @@ import (
 //
 // Pass the [SendResult.RecallHandle] of the message. The handle may be stored and used by another process.
 //
-// Brokers with RocketMQ's defaults need the setting recallMessageEnable=true, which RocketMQ has since version 5.4.
+// Java brokers need the setting recallMessageEnable=true, which RocketMQ has since version 5.4.
 func (p *Producer) Recall(ctx context.Context, handle string) error {
 	const op = "recall message"
 	h, err := protocol.ParseRecallHandle(handle)

@@ -25,7 +25,6 @@ type Settings struct {
 const (
 	OriginSet       = "set"
 	OriginInherited = "inherited"
-	OriginSafe      = "safe default"
 )
 
 // SettingsServer is a server with settings, for each.
@@ -114,7 +113,6 @@ func (a *Conn) settingsAt(ctx context.Context, s SettingsServer) (Settings, erro
 	for field, origin := range map[string]string{
 		protocol.OwnSettingsField:       OriginSet,
 		protocol.InheritedSettingsField: OriginInherited,
-		protocol.SafeSettingsField:      OriginSafe,
 	} {
 		for key := range strings.FieldsSeq(resp.Fields.Text(field)) {
 			origins[key] = origin

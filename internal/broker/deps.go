@@ -81,11 +81,8 @@ type Deps struct {
 	// InFile holds the names of the settings in the configuration file. A slave does not inherit these settings from
 	// its master.
 	InFile []string
-	// Original loads the settings without the changes that requests have made, on top of a set of defaults. If it is
-	// nil, the settings are those defaults.
-	Original func(set string) (*Config, error)
-	// NewSafeStore is true if the store is new, and must record the safe defaults.
-	NewSafeStore bool
+	// Original loads the settings without the changes that requests have made. If it is nil, they are the defaults.
+	Original func() (*Config, error)
 
 	// Gate performs the access control for requests. Gate.Key need not be set, because the broker fills it from
 	// Deps.Key.

@@ -184,10 +184,9 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 			Started: cmp.Or(d.started, time.Now()),
 			Version: d.Version,
 
-			RetentionChosen: func() bool { return b.inherited.Chosen(retentionTime) },
-			Refused:         b.holds.Refused,
-			IsNewMaster:     b.holds.IsNewMaster,
-			Incomplete:      func() int64 { return b.tier.Segments.Status().IncompleteQueues },
+			Refused:     b.holds.Refused,
+			IsNewMaster: b.holds.IsNewMaster,
+			Incomplete:  func() int64 { return b.tier.Segments.Status().IncompleteQueues },
 		},
 		assign: &clients.AssignHandler{
 			Config:  b.cfg,

@@ -50,7 +50,7 @@ func (b *Broker) createIsolation(context.Context, *Deps) error {
 // checkUpgradeFor may block.
 func (b *Broker) checkUpgradeFor(setting config.KV) error {
 	if setting.Key != namespace.Setting {
-		return b.checkUpgradeForDefaults(setting)
+		return nil
 	}
 	next := *b.cfg.Load()
 	wasEnabled := next.Topics.Namespaces

@@ -14,7 +14,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/lossguard"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/stallcheck"
 	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -124,13 +123,12 @@ func (b *Broker) previewLimits(set map[string]string, unset []string) (lossguard
 // previewSettings returns the settings after a change, and whether the operator has then set retentionTime.
 func (b *Broker) previewSettings(set map[string]string, unset []string) (next *Config, timeChosen bool, err error) {
 	timeChosen = b.inherited.Chosen(retentionTime)
-	values := b.newDefaults(set[safedefaults.Marker])
+	var values []config.KV
 	if len(unset) > 0 {
-		original, err := b.sharing.Settings.Original(unset)
+		values, err = b.sharing.Settings.Original(unset)
 		if err != nil {
 			return nil, false, err
 		}
-		values = append(values, original...)
 	}
 	for key, value := range set {
 		values = append(values, config.KV{Key: key, Value: value})
@@ -146,22 +144,4 @@ func (b *Broker) previewSettings(set map[string]string, unset []string) (next *C
 		timeChosen = b.losses.timeInConfiguration
 	}
 	return trial.Load(), timeChosen, nil
-}
-
-// newDefaults returns the values that a change to a set of defaults gives to the settings that nobody has chosen.
-func (b *Broker) newDefaults(set string) (values []config.KV) {
-	if set != safedefaults.Safe && set != safedefaults.RocketMQ {
-		return nil
-	}
-	builtIn := DefaultConfig()
-	for _, e := range safedefaults.Table {
-		kv := config.KV{Key: e.Key, Value: e.Value}
-		if set == safedefaults.RocketMQ {
-			kv.Value, _ = config.Get(&builtIn, e.Key)
-		}
-		if !b.inherited.Chosen(e.Key) {
-			values = append(values, kv)
-		}
-	}
-	return values
 }

@@ -19,12 +19,10 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/replica/metasync"
 	"github.com/goddard-mq/goddard/internal/broker/replica/role"
 	"github.com/goddard-mq/goddard/internal/broker/state"
-	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/config/safedefaults"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
-	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // inheritSettings applies the settings that are saved with the data, before anything uses them.
@@ -49,9 +47,6 @@ func (b *Broker) inheritSettings(_ context.Context, d *Deps) error {
 			return calls, err
 		},
 	}
-	if d.NewSafeStore {
-		deps.Seed = map[string]string{safedefaults.Marker: safedefaults.Safe}
-	}
 	if d.Mirror != nil {
 		deps.Seed = d.Mirror.Settings
 	}
@@ -59,10 +54,22 @@ func (b *Broker) inheritSettings(_ context.Context, d *Deps) error {
 		changes, _ := config.LoadChanges(d.FS, path) // whoever has loaded the settings has reported a damaged file
 		for _, change := range changes.Settings {
 			deps.Chosen = append(deps.Chosen, change.Key)
+			if change.Key == config.DefaultsKey && change.Value != config.SafeDefaults {
+				b.discardChosenDefaults(d.FS, path)
+			}
 		}
 	}
 	b.inherited = datasettings.Open(deps)
 	return nil
+}
+
+// discardChosenDefaults replaces a saved choice of RocketMQ's defaults. It has no effect here, but after a downgrade it
+// would remove the unread messages that this broker keeps.
+func (b *Broker) discardChosenDefaults(fsys vfs.FS, path string) {
+	b.log.Warn("the saved choice of RocketMQ's defaults no longer applies: see docs/rocketmq/defaults.md")
+	if err := config.SaveChanges(fsys, path, []config.KV{{Key: config.DefaultsKey, Value: config.SafeDefaults}}); err != nil {
+		b.log.Error("cannot discard that choice", "err", err)
+	}
 }
 
 // reopenForSettings returns a *role.ReopenError when an inherited setting needs that, or nil when ctx ends.
@@ -87,13 +94,9 @@ func (b *Broker) followSettings(_ context.Context, d *Deps) error {
 	cfg := b.cfg.Load()
 	b.sharing = &admin.Sharing{Group: cfg.Identity.Name, Store: d.Metadata, Running: b.background.Context, Settings: metasync.NewSettings(metasync.SettingsDeps{
 		Logger: b.log, Store: d.Metadata, Cluster: cfg.Identity.Cluster, Group: cfg.Identity.Name, Controlled: cfg.Replication.Controller,
-		FS: d.FS, ChangesPath: cfg.Identity.ChangesPath, Pinned: d.Pinned, Refused: func(key string) bool { return admin.CheckSetting(b.cfg, key) != nil },
-		Original: func(keys []string) ([]config.KV, error) {
-			if b.inherited == nil { // inheritSettings applies the set of defaults later
-				return d.originalValues(keys, safedefaults.RocketMQ)
-			}
-			return d.originalValues(keys, b.cfg.Load().Defaults)
-		},
+		FS: d.FS, ChangesPath: cfg.Identity.ChangesPath, Pinned: d.Pinned,
+		Refused:  func(key string) bool { return key == config.DefaultsKey || admin.CheckSetting(b.cfg, key) != nil },
+		Original: d.originalValues,
 		Discarded: func(keys []string) {
 			if b.inherited == nil {
 				b.unsetAtStart = keys
@@ -117,12 +120,10 @@ func (b *Broker) followSettings(_ context.Context, d *Deps) error {
 }
 
 // originalValues returns the values that settings have without the changes by requests. It leaves out unknown keys.
-func (d *Deps) originalValues(keys []string, set string) (values []config.KV, err error) {
+func (d *Deps) originalValues(keys []string) (values []config.KV, err error) {
 	original := new(DefaultConfig())
 	if d.Original != nil {
-		original, err = d.Original(set)
-	} else {
-		err = safedefaults.Apply(original, set, nil)
+		original, err = d.Original()
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the server's configuration: %w", err)
@@ -133,38 +134,6 @@ func (d *Deps) originalValues(keys []string, set string) (values []config.KV, er
 		}
 	}
 	return values, nil
-}
-
-// unsharedSettings returns the settings that a mirror or a backup must add to the metadata, see
-// metasync.Settings.Unshared. They include the marker of a single server, which further broker groups will need.
-func (b *Broker) unsharedSettings() (map[string]string, error) {
-	changed, err := b.sharing.Settings.Unshared()
-	if changed != nil && b.cfg.Load().Defaults == safedefaults.Safe {
-		changed[safedefaults.Marker] = safedefaults.Safe
-	}
-	return changed, err
-}
-
-// checkUpgradeForDefaults returns an error if a setting would get a value of the safe defaults while a server of version
-// 1.2 can still run on the data. It would ignore the marker, and refuse the other values. The check may block.
-func (b *Broker) checkUpgradeForDefaults(setting config.KV) error {
-	before := b.cfg.Load()
-	next := *before
-	_, _ = config.Set(&next, setting.Key, setting.Value) // the caller reports an invalid value
-	var action string
-	switch {
-	case before.Defaults != safedefaults.Safe && next.Defaults == safedefaults.Safe:
-		action = "adopt the safe defaults"
-	case before.Replication.MinInSync != 0 && next.Replication.MinInSync == 0,
-		before.Transactions.CheckMax != 0 && next.Transactions.CheckMax == 0:
-		action = "set " + setting.Key + "=0"
-	default:
-		return nil
-	}
-	if err := b.requireFinished(dataformat.V8); err != nil {
-		return protocol.Errorf(protocol.IllegalOperation, "cannot %s yet: %v", action, err)
-	}
-	return nil
 }
 
 // openAgreements adds the replicated table whose task compares the topics and groups of a master with the metadata.

@@ -93,8 +93,10 @@ func LoadChanges(fsys vfs.FS, path string) (Layer, error) {
 func readChanges(fsys vfs.FS, path string, read changesReader) (Layer, error) {
 	layer := Layer{Source: FromRequest}
 	var properties []Property
-	from, err := read(fsys, path, func(text []byte) (err error) {
-		properties, err = decodeProperties(text)
+	var lines keyLines
+	from, err := read(fsys, path, func(file []byte) (err error) {
+		lines = linesOf(file)
+		properties, err = decodeProperties(file)
 		return err
 	})
 	if errors.Is(err, fs.ErrNotExist) {
@@ -107,7 +109,7 @@ func readChanges(fsys vfs.FS, path string, read changesReader) (Layer, error) {
 		layer.Warnings = append(layer.Warnings, path+" is damaged or missing, so its backup is used")
 	}
 	for _, p := range properties {
-		layer.Add(fmt.Sprintf("%s:%d", from, p.Line), p.Key, p.Value)
+		layer.Add(lines.place(from, p.Key), p.Key, p.Value)
 	}
 	return layer, nil
 }

@@ -16,9 +16,8 @@
 //  6. the environment
 //  7. the flags
 //
-// A key that exists in RocketMQ but has no effect in Goddard causes a warning. Unknown keys and invalid values are
-// normally errors. In a configuration file, most of them only cause a warning, so that files written for RocketMQ keep
-// working. But a mistake that would silently weaken durability or security is an error even there. lenient.go has the
+// A key that exists in RocketMQ but has no effect in Goddard causes a warning. An invalid value is an error. So is
+// an unknown key, except in a configuration file, because files written for RocketMQ are full of them. lenient.go has the
 // rules.
 //
 // In RocketMQ, this package corresponds to MixAll.properties2Object, MixAll.object2Properties, the class Configuration,

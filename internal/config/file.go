@@ -6,6 +6,7 @@ package config
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -28,27 +29,24 @@ func ParseFile(name string, text []byte) (Layer, error) {
 	if err != nil {
 		return Layer{}, fmt.Errorf("read configuration %s: %w", name, err)
 	}
-	properties = withoutMarkup(properties)
-	last := map[string]Property{}
-	for _, p := range properties {
-		last[p.Key] = p
-	}
 	layer := Layer{Source: FromFile}
 	if len(bytes.TrimSpace(text)) == 0 {
-		layer.Lost = append(layer.Lost, Lost{Setting{Where: name}, "the file is empty, so all settings have their defaults; if that is intended, write a comment into it"})
+		layer.Empty = name
 	}
-	for _, p := range swallowed(text) {
-		layer.Lost = append(layer.Lost, Lost{Setting{KV{p.Key, p.Value}, fmt.Sprintf("%s:%d", name, p.Line)},
-			"ignored, as in RocketMQ: " + p.Key + " continues the line before it, which ends with a backslash (byte 0x5C); put comments on lines of their own"})
-	}
-	for _, p := range properties {
-		where := fmt.Sprintf("%s:%d", name, p.Line)
-		if counts := last[p.Key]; counts.Line != p.Line {
-			if strings.TrimSpace(counts.Value) != strings.TrimSpace(p.Value) {
-				layer.Warnings = append(layer.Warnings, fmt.Sprintf("%s: ignored, as in RocketMQ: %s is set again in line %d", where, shownKey(p.Key), counts.Line))
+	lines := linesOf(text)
+	for _, key := range slices.Sorted(maps.Keys(lines)) {
+		for _, line := range lines[key] {
+			if last := lines[key][len(lines[key])-1]; line.continues {
+				layer.Faults = append(layer.Faults, fmt.Errorf("%s:%d: %s is not set, because the line before it ends with a "+
+					"backslash (byte 0x5C): remove that, and put comments on lines of their own", name, line.number, key))
+			} else if line.value != last.value && !last.continues {
+				layer.Warnings = append(layer.Warnings, fmt.Sprintf("%s:%d: ignored, as in RocketMQ: %s is set again in line %d",
+					name, line.number, shownKey(key), last.number))
 			}
-			continue
 		}
+	}
+	for _, p := range withoutMarkup(properties) {
+		where := lines.place(name, p.Key)
 		if isPath(p.Key) {
 			var notes []string
 			if p.Value, notes, err = resolvePaths(p.Key, p.Value); err != nil {

@@ -139,7 +139,7 @@ func (o *JavaOptions) addRatio(p Setting, keys map[string]bool) {
 	}
 	ratio, err := strconv.ParseFloat(p.Value, 64)
 	if isRatio := err == nil && ratio >= 0 && ratio <= 1; !isRatio {
-		o.warn(p.Where, fmt.Sprintf("-D%s=%s is ignored: want a ratio such as 0.85", p.Key, p.Value))
+		o.AboveFiles.Faults = append(o.AboveFiles.Faults, fmt.Errorf("%s: -D%s=%.80s: want a ratio such as 0.85", p.Where, p.Key, p.Value))
 		return
 	}
 	o.AboveFiles.Add(p.Where, key, strconv.Itoa(int(math.Round(ratio*100))))

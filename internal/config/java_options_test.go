@@ -63,7 +63,7 @@ func TestJavaOptions(t *testing.T) {
 			name: "a ratio overrides the file", opt: "-Drocketmq.broker.diskSpaceCleanForciblyRatio=0.57",
 			file: KV{"diskSpaceCleanForciblyRatio", "80"}, want: javaSettings{Clean: 57},
 		},
-		{name: "no ratio", opt: "-Drocketmq.broker.diskSpaceCleanForciblyRatio=NaN", warning: "want a ratio"},
+		{name: "no ratio", opt: "-Drocketmq.broker.diskSpaceCleanForciblyRatio=NaN", stop: "want a ratio"},
 		{name: "below the minimum", opt: "-Drocketmq.broker.rebalance.lockMaxLiveTime=5", want: javaSettings{Lock: 30000}, warning: "30000 is used"},
 		{name: "no effect", opt: "-Dcom.rocketmq.remoting.frameMaxLength=1", warning: "frameMaxLength has no effect"},
 		{name: "a file of options", ext: "@/etc/options", warning: "are not read"},

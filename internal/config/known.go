@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/hbollon/go-edlib"
 )
 
 //go:embed keys.txt
@@ -101,28 +103,8 @@ func nearest(key string, names []string) string {
 	return best
 }
 
-// Distance returns the restricted Damerau-Levenshtein Distance of a and b.
-func Distance(a, b string) int {
-	before, last, now := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
-	for j := range last {
-		last[j] = j
-	}
-	for i := 1; i <= len(a); i++ {
-		now[0] = i
-		for j := 1; j <= len(b); j++ {
-			cost := 1
-			if a[i-1] == b[j-1] {
-				cost = 0
-			}
-			now[j] = min(last[j]+1, now[j-1]+1, last[j-1]+cost)
-			if i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1] {
-				now[j] = min(now[j], before[j-2]+1)
-			}
-		}
-		before, last, now = last, now, before
-	}
-	return last[len(b)]
-}
+// Distance returns the number of edits between a and b. Swapping two adjacent letters is one edit.
+func Distance(a, b string) int { return edlib.OSADamerauLevenshteinDistance(a, b) }
 
 // allNames returns the keys that a user may have meant: those of the Configs and those of RocketMQ.
 func allNames(keys map[string]bool) []string {

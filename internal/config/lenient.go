@@ -3,8 +3,9 @@
 
 package config
 
-// RocketMQ ignores what it does not understand in a file, so files in use are full of it. Goddard does the same, with a warning. The
-// exception is what would silently weaken durability or security.
+// RocketMQ ignores what it does not understand in a file, so files in use are full of it. Goddard ignores an unknown key
+// with a warning, unless it is a near miss of a key for durability or security. An invalid value is always an error, because
+// the default in its place could remove messages or open the server.
 
 import (
 	"errors"
@@ -15,9 +16,10 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 )
 
-// strictValues are the keys whose invalid values are errors in files, too.
+// strictValues are the keys for durability and security. Their values are never moved into their range.
 var strictValues = []string{
 	"flushDiskType", "brokerRole", "inSyncReplicas", "minInSyncReplicas", "allAckInSyncStateSet", "enableControllerMode", "enableControllerInNamesrv",
 	"bindAddress", "configBlackList", "proxyProtocolTrustedAddresses", "backupURL", "backupInterval", "backupKeep", "backupKeyFile",
@@ -29,12 +31,6 @@ const namespacesKey = "enableNamespaces"
 
 // strictNames are further keys whose near misses are errors in files. So are the keys of missing protection in keys.txt.
 var strictNames = []string{"storePathRootDir", "storePathCommitLog", "fileReservedTime", "cleanFileForciblyEnable"}
-
-// newerLimits are the keys whose maximum an earlier release did not have. Higher values are lowered, whatever their source.
-var newerLimits = []string{"defaultTopicQueueNums", "reviveQueueNum", "shutdownWaitTimeSeconds"}
-
-// optional are the keys whose value in a file is discarded if Validate refuses it. RocketMQ starts with such values.
-var optional = []string{"deleteWhen", "metricsExporterType"}
 
 // freeText are the keys besides paths in whose values a # has no special meaning.
 var freeText = []string{"regionId", "metricsGrpcExporterHeader", "metricsLabel", "tls.server.keyPassword", "tls.client.keyPassword", "tlsKeyPassword"}
@@ -51,9 +47,8 @@ func withoutComment(value string) string {
 
 // Reading is how the value of a setting is used.
 type Reading struct {
-	Value   string // to set, unless Ignored
-	Ignored bool
-	Note    string // why the value is not used as it is written; "": it is
+	Value string // to set
+	Note  string // why the value is not used as it is written; "": it is
 }
 
 // Read returns how a setting from a source is used for the Config that ptr points to, which it does not change. The error is a *ValueError.
@@ -66,6 +61,9 @@ func Read(ptr any, source Source, kv KV) (Reading, error) {
 		return r, nil
 	}
 	r, err := fields[0].read(source, r.Value)
+	if err == nil && source == FromFile && strings.ContainsRune(r.Value, utf8.RuneError) {
+		return Reading{}, &ValueError{Key: kv.Key, Value: r.Value, Want: "UTF-8: save the file in that encoding"}
+	}
 	if err == nil && r.Note == "" && source == FromFile && !isPath(kv.Key) {
 		r.Note = fields[0].doubt(kv.Value)
 	}
@@ -102,32 +100,22 @@ func (f *Field) read(source Source, text string) (Reading, error) {
 	if err == nil {
 		return Reading{Value: text}, nil
 	}
+	if source.isLenient() && f.Key == "brokerId" && text == "-1" { // RocketMQ's way to leave the id to the controllers
+		return Reading{Value: "0"}, nil
+	}
 	stored := source.isLenient() || source == FromRequest
-	if n, bad := strconv.ParseInt(text, 10, 64); bad == nil && !strict && !f.Fixed {
+	if n, bad := strconv.ParseInt(text, 10, 64); bad == nil && stored && !strict && !f.Fixed {
 		switch {
-		case f.Max != nil && n > *f.Max && (stored || slices.Contains(newerLimits, f.Key)):
+		case f.Max != nil && n > *f.Max:
 			return Reading{Value: strconv.FormatInt(*f.Max, 10), Note: fmt.Sprintf("%v; %d is used", err, *f.Max)}, nil
-		case f.Min != nil && n < *f.Min && n > 0 && stored: // 0 and -1 often mean "never", which is the opposite of the minimum
+		case f.Min != nil && n < *f.Min && n > 0: // 0 and -1 often mean "never", which is the opposite of the minimum
 			return Reading{Value: strconv.FormatInt(*f.Min, 10), Note: fmt.Sprintf("%v; %d is used", err, *f.Min)}, nil
 		}
 	}
-	if !source.isLenient() || strict || f.Fixed && isPositive(text) {
-		return Reading{}, err
+	if source == FromFile && bare != text {
+		err = fmt.Errorf("%w, and no comment behind it: put the comment on a line of its own", err)
 	}
-	note := err.Error()
-	if bare != text {
-		note += ", and no comment behind it"
-	}
-	if kind == reflect.Bool {
-		return Reading{Value: "false", Note: note + "; false is used, as in RocketMQ"}, nil
-	}
-	return Reading{Ignored: true, Note: note}, nil
-}
-
-// isPositive reports whether Java reads a text as an int above 0.
-func isPositive(text string) bool {
-	n, err := strconv.ParseInt(text, 10, 32)
-	return err == nil && n > 0
+	return Reading{}, err
 }
 
 // unknown returns a warning or an error for a key that neither the targets nor RocketMQ have. With suggest, it names a similar key.

@@ -93,25 +93,16 @@ func TestFilesThatStartRocketMQ(t *testing.T) {
 		{"", "", "the file is empty"},
 		{" \r\n", "", "the file is empty"},
 		{"# all defaults\n", "", ""},
-		{"storePathRootDir=/d/\\\nflushDiskType=ASYNC_FLUSH", "flushDiskType=SYNC_FLUSH", "f:2: ignored, as in RocketMQ: flushDiskType continues the line before it"},
 		{"namesrvAddr=h:1;\\\n  i:2", "namesrvAddr=h:1;i:2", ""},
 
-		{"brokerId = -1", "brokerId=0", "ignored: brokerId=-1"},
-		{"listenPort=", "listenPort=10911", "want a whole number"},
+		{"brokerId = -1", "brokerId=0", ""},
 		{"fileReservedTime=7d", "fileReservedTime=168", ""},
-		{"fileReservedTime=90m", "fileReservedTime=72", "ignored: fileReservedTime=90m: want a whole number of hours"},
-		{"fileReservedTime=-1", "fileReservedTime=72", "ignored"},
-		{"fileReservedTime=1 #小时", "fileReservedTime=72", "no comment behind it"},
-		{"mappedFileSizeConsumeQueue=300000*20", "mappedFileSizeConsumeQueue=6000000", "ignored"},
 		{"transactionCheckInterval=10", "transactionCheckInterval=100", "100 is used"},
-		{"transactionCheckInterval=0", "transactionCheckInterval=60000", "ignored"},
 		{"shutdownWaitTimeSeconds=7200", "shutdownWaitTimeSeconds=3600", "3600 is used"},
-		{"autoCreateTopicEnable=no", "autoCreateTopicEnable=false", "false is used, as in RocketMQ"},
-		{"autoCreateTopicEnable=false # never", "autoCreateTopicEnable=false", "no comment behind it"},
-		{"deleteWhen=04:00", "deleteWhen=04", "ignored: deleteWhen must be an hour"},
 
 		{"flushDiskType=ASYNC_FLUSH #异步", "flushDiskType=ASYNC_FLUSH", "put it on a line of its own"},
 		{"brokerName=b # first", "brokerName=b", "put it on a line of its own"},
+		{"brokerName=b #\xd7\xa2\xca\xcd", "brokerName=b", "put it on a line of its own"},
 		{"brokerName=b#1", "brokerName=b#1", ""},
 		{`brokerName="b"`, `brokerName="b"`, "quotes are part of the value"},
 		{"aclEnable=false # open", "", ""},
@@ -157,6 +148,17 @@ func TestFilesThatWouldWeakenProtection(t *testing.T) {
 		"inSyncReplicas=two":           "want a whole number",
 		"listenPort=70000":             "from 0 to 65535",
 		"mappedFileSizeConsumeQueue=5": "at least 20",
+
+		"listenPort=":                                  "want a whole number",
+		"fileReservedTime=90m":                         "f:1: fileReservedTime=90m: want a whole number of hours",
+		"fileReservedTime=-1":                          "at least 0",
+		"\r\nfileReservedTime=720 # 30 days":           "f:2: fileReservedTime=720 # 30 days: want a whole number of hours, at least 0, and no comment",
+		"transactionCheckInterval=0":                   "at least 100",
+		"autoCreateTopicEnable=no":                     "true or false",
+		"autoCreateTopicEnable=true # keep":            "no comment behind it",
+		"deleteWhen=04:00":                             "deleteWhen must be an hour (deleteWhen is set in ",
+		"storePathRootDir=/\xcf\xfb\xcf\xa2":           "want UTF-8",
+		"storePathRootDir=/d/\\\nfileReservedTime=720": "f:2: fileReservedTime is not set, because the line before it",
 	} {
 		if _, _, err := loadText(t, text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", text, err, want)
@@ -190,7 +192,7 @@ func TestOnlyFilesAreLenient(t *testing.T) {
 		{FromRequest, "fileReservedTime", "90m", false},
 		{FromRequest, "ofALaterVersion", "1", true},
 		{FromRequest, "shutdownWaitTimeSeconds", "7200", true},
-		{FromFlag, "shutdownWaitTimeSeconds", "7200", true},
+		{FromFlag, "shutdownWaitTimeSeconds", "7200", false},
 	} {
 		s := defaultFileSettings()
 		l, err := Load([]Target{{Config: s}}, layer(row.source, "here", row.key, row.value))
@@ -243,41 +245,9 @@ func TestPathThatJavaReadsAsLatin1(t *testing.T) {
 }
 
 // A reload refuses a file with anything in Misread that it did not have at the start.
-func TestLostSettingsAreMisread(t *testing.T) {
+func TestEmptyFileIsMisread(t *testing.T) {
 	t.Parallel()
-	for _, text := range []string{"", "storePathRootDir=/d/\\\nfileReservedTime=720"} {
-		if _, l, err := loadText(t, text); err != nil || len(l.Misread) != 1 {
-			t.Errorf("%q: %+v, %v", text, l, err)
-		}
-	}
-}
-
-// conflictSettings has a default that conflicts with a value in the file.
-type conflictSettings struct {
-	Least int `rmq:"least"`
-	Most  int `rmq:"most"`
-	Mini  int `rmq:"mini"`
-}
-
-func (s *conflictSettings) Validate() error {
-	if s.Least > s.Most {
-		return errors.Join(fault.Of("least", "most").Errorf("the minimum is above the maximum"))
-	}
-	return nil
-}
-
-func TestFaultPointsToItsMisreadSettings(t *testing.T) {
-	t.Parallel()
-	name := filepath.Join(t.TempDir(), "f")
-	if err := os.WriteFile(name, []byte("least=5\nmost=ten\nmini=two\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	file, err := File(name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, err = Load([]Target{{Config: &conflictSettings{Most: 1}}}, file)
-	if err == nil || !strings.Contains(err.Error(), "most=ten") || strings.Contains(err.Error(), "mini=two") {
-		t.Errorf("the error must point to the value of most, and not to that of mini: %v", err)
+	if _, l, err := loadText(t, ""); err != nil || len(l.Misread) != 1 {
+		t.Errorf("%+v, %v", l, err)
 	}
 }

@@ -5,6 +5,7 @@ package config
 
 import (
 	"strings"
+	"unicode/utf8"
 
 	"github.com/goddard-mq/goddard/internal/text/redact"
 )
@@ -13,6 +14,7 @@ import (
 const (
 	maxTextBytes  = 4 << 20
 	maxProperties = 10_000
+	maxRepeats    = 10  // lines with the same key about which a warning is given
 	maxSuggested  = 100 // unknown keys for which a similar key is searched
 )
 
@@ -45,7 +47,7 @@ func (e excerpted) Unwrap() error { return e.error }
 
 // distanceUpTo is Distance if that is at most limit. Otherwise it returns some higher number.
 func distanceUpTo(a, b string, limit int) int {
-	if max(len(a)-len(b), len(b)-len(a)) > limit {
+	if longer := utf8.RuneCountInString(a) - utf8.RuneCountInString(b); max(longer, -longer) > limit {
 		return limit + 1
 	}
 	return Distance(a, b)

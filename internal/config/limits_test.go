@@ -11,9 +11,13 @@ import (
 
 func TestHugeTextsAreRefused(t *testing.T) {
 	t.Parallel()
+	var many strings.Builder
+	for i := range maxProperties + 1 {
+		fmt.Fprintf(&many, "unknown%d=1\n", i)
+	}
 	for want, text := range map[string]string{
-		"line 10001: there are more than 10000 settings": strings.Repeat("unknown=1\n", 100_000),
-		"more than 4 MiB": strings.Repeat("\\\n", maxTextBytes),
+		"more than 10000 settings": many.String(),
+		"more than 4 MiB":          strings.Repeat("\\\n", maxTextBytes),
 	} {
 		if _, err := ParseProperties([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)

@@ -44,9 +44,7 @@ const (
 	FromFlag        Source = "flag"
 )
 
-// isLenient reports whether an invalid value from this source causes a warning instead of an error. That is true for
-// configuration files and Java options: RocketMQ starts despite invalid values there, and Goddard must start with the
-// same configuration.
+// isLenient reports whether a source was probably written for RocketMQ. A number out of its range is then moved into it.
 func (s Source) isLenient() bool { return s == FromFile || s == FromJavaOptions }
 
 // Setting is the name (key) and the value of a setting, and the place where it was set.
@@ -69,16 +67,10 @@ type Layer struct {
 	// Warnings describe problems in the file or other source from which the settings were read, such as a key that
 	// occurs twice.
 	Warnings []string
-	// Lost lists the settings that the user probably meant to set, but that were not read. For example, a stray
-	// backslash at the end of a line makes the next setting a part of that line.
-	Lost []Lost
-}
-
-// Lost is a setting that the user wrote, but that was not read. Lost.Why explains the mistake, such as a stray
-// backslash.
-type Lost struct {
-	Setting
-	Why string
+	// Faults describe settings that the user has written, but that could not be read. Load fails with them.
+	Faults []error
+	// Empty is the name of the source if that is a file without any text.
+	Empty string
 }
 
 // Add appends a setting, which overrides earlier settings with the same key. The first argument names the place where
@@ -95,7 +87,7 @@ type Loaded struct {
 	// Warnings has one sentence for each setting that has no effect, or that does not do what the user would expect.
 	Warnings []string
 	// Misread holds the settings that are not used as the user wrote them, because the key is unknown or the value was
-	// ignored or changed. It maps each of them to its warning. These warnings are also in Warnings.
+	// changed. It maps each of them to its warning. These warnings are also in Warnings.
 	Misread map[KV]string
 
 	targets     []Target
@@ -146,8 +138,10 @@ func (l *Loaded) Lay(layers ...Layer) error {
 	var faults []error
 	for _, layer := range layers {
 		l.Warnings = append(l.Warnings, layer.Warnings...)
-		for _, lost := range layer.Lost {
-			l.warnMisread(lost.Setting, lost.Why)
+		faults = append(faults, layer.Faults...)
+		if layer.Empty != "" {
+			l.warnMisread(Setting{Where: layer.Empty},
+				"the file is empty, so all settings have their defaults; if that is intended, write a comment into it")
 		}
 		for _, s := range layer.Settings {
 			hasField, processWide, err := l.applySetting(layer, s)
@@ -229,10 +223,6 @@ func (l *Loaded) applySetting(layer Layer, s Setting) (hasField, processWide boo
 		if err != nil {
 			return true, processWide, err
 		}
-		if r.Ignored {
-			l.warnMisread(s, "ignored: "+r.Note)
-			continue
-		}
 		if r.Note != "" {
 			l.warnMisread(s, r.Note)
 		}
@@ -271,56 +261,26 @@ func (l *Loaded) notApplied(source Source, s Setting) error {
 func (l *Loaded) validate() []error {
 	var faults []error
 	for _, t := range l.targets {
-		err := validate(t.Config)
-		for _, key := range optional {
-			if at := (place{t.Config, key}); err != nil && l.origins[at].source == FromFile {
-				err = l.discard(at, err)
-			}
-		}
-		if err != nil {
-			faults = append(faults, l.NameChangesFile(l.addMisreadWarnings(excerpted{err})))
+		if err := validate(t.Config); err != nil {
+			faults = append(faults, l.NameChangesFile(l.addPlaces(t, excerpted{err})))
 		}
 	}
 	return faults
 }
 
-// discard resets the setting "at" to its default and adds a warning, if one of the validation errors in faults is about
-// that setting. It returns the errors that remain, or nil.
-//
-// RocketMQ starts despite certain invalid values in a configuration file, such as a wrong deleteWhen, and Goddard must
-// start too.
-func (l *Loaded) discard(at place, faults error) error {
-	found := fault.About(faults, at.key)
-	if found == nil {
-		return faults
-	}
-	value, _ := Get(at.config, at.key)
-	if _, err := Set(at.config, at.key, l.defaults[at]); err != nil {
-		return err
-	}
-	l.warnMisread(Setting{KV{at.key, value}, l.origins[at].where}, "ignored: "+found.Error())
-	delete(l.origins, at)
-	return validate(at.config)
-}
-
-// addMisreadWarnings explains a validation error that may be caused by a value that Load has ignored or changed. If err
-// is about such a setting, the method appends the setting's warning from Loaded.Misread. For example:
-//  1. The user mistypes a number, so Load ignores it and keeps the default.
-//  2. The default conflicts with another setting, so err describes a value that the user never wrote.
-//  3. The appended warning points the user to the mistyped number.
-func (l *Loaded) addMisreadWarnings(err error) error {
-	var causes []string
-	keys := keysOf(l.targets)
-	for kv, warning := range l.Misread {
-		if keys[kv.Key] && fault.About(err, kv.Key) != nil {
-			causes = append(causes, warning)
+// addPlaces adds to a validation error the lines of the files that have set the settings which it is about.
+func (l *Loaded) addPlaces(t Target, err error) error {
+	var places []string
+	for at, o := range l.origins {
+		if at.config == t.Config && o.source == FromFile && fault.About(err, at.key) != nil {
+			places = append(places, at.key+" is set in "+o.where)
 		}
 	}
-	if len(causes) == 0 {
+	if len(places) == 0 {
 		return err
 	}
-	slices.Sort(causes)
-	return fmt.Errorf("%w (%s)", err, strings.Join(causes, "; "))
+	slices.Sort(places)
+	return fmt.Errorf("%w (%s)", err, strings.Join(places, "; "))
 }
 
 // Unused returns a warning for each setting that the user has changed from its default, but that has little or no

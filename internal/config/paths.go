@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"golang.org/x/text/encoding/charmap"
 )
 
 // pathKeys are the settings that name files or directories. Those of the commit log can have several, separated by commas.
@@ -55,6 +57,12 @@ func resolvePaths(key, value string) (resolved string, notes []string, err error
 	return strings.Join(paths, ","), notes, nil
 }
 
+// fromLatin1 returns the text that Java reads from the bytes of a properties file.
+func fromLatin1(b []byte) string {
+	text, _ := charmap.ISO8859_1.NewDecoder().Bytes(b) // Each byte is a character.
+	return string(text)
+}
+
 // doubtAbout returns why a path is probably not what its author meant, or "".
 func doubtAbout(path string) string {
 	switch {
@@ -82,7 +90,7 @@ const (
 )
 
 func dataIn(path string) amount {
-	if slices.ContainsFunc([]string{path, filepath.Join(path, "commitlog")}, hasMessages) {
+	if slices.ContainsFunc([]string{path, filepath.Join(path, "commitlog")}, HasMessages) {
 		return messages
 	}
 	found := noData
@@ -99,8 +107,8 @@ func dataIn(path string) amount {
 	return found
 }
 
-// hasMessages reports whether a directory has a file of a commit log that is not only allocated.
-func hasMessages(dir string) bool {
+// HasMessages reports whether a directory has a file of a commit log that is not only allocated.
+func HasMessages(dir string) bool {
 	entries, _ := os.ReadDir(dir)
 	return slices.ContainsFunc(entries, func(entry fs.DirEntry) bool {
 		if len(entry.Name()) != 20 || strings.Trim(entry.Name(), "0123456789") != "" {

@@ -20,8 +20,6 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
-	"github.com/goddard-mq/goddard/internal/cluster/metadata"
-	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/observe/events"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -253,12 +251,6 @@ func (j *joiner) create(others []protocol.ControllerJoinResponse) error {
 	// mirror, or if one of its first servers already has messages or runs an older version.
 	if j.beginsEmpty(others) {
 		s.finishUpgrade(dataformat.Current)
-	}
-	if j.cfg.SafeDefaults && !j.cfg.Mirror && allNew(others) {
-		marker := metadata.Put(metadata.Settings, safedefaults.Marker, metadata.Setting{Value: safedefaults.Safe})
-		if err := s.changeMetadata(&ChangeMetadata{Change: metadata.Change{Ops: []metadata.Op{marker}}}); err != nil {
-			return err
-		}
 	}
 	if j.cfg.Mirror { // the promotion chooses the first masters
 		s.Mirror, s.GroupCount, s.Groups, s.Placement = new(Mirror), 1, nil, nil

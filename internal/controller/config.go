@@ -48,9 +48,6 @@ type Config struct {
 	Restored bool
 	// Mirror is true if a cluster that this server creates is to be a mirror of another cluster. See mirror.go.
 	Mirror bool
-	// SafeDefaults is true if a cluster that this server creates is to have the safe defaults. It does not get them if
-	// another of its first servers has messages, or runs an older version.
-	SafeDefaults bool
 
 	// Replicas is the number of servers that have each group, if this server creates the cluster. With 0, every server
 	// has every group, unless another server in Join has set a number.

@@ -19,7 +19,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/replica/heartbeat"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/scrub"
 	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/controller"
 	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/node/metrics"
@@ -180,8 +179,6 @@ func (n *node) startBroker(ctx context.Context, name string, cfg *broker.Config,
 		InFile:     n.cfg.InFile,
 		Original:   n.originalSettings(own),
 
-		NewSafeStore: n.cfg.createsSafeStore(),
-
 		ScrubParts:  []scrub.Part{n.scrubPart()},
 		Metrics:     metrics.ForBroker(n.registry, cfg.Identity.Cluster, cfg.Identity.Name),
 		ClockOffset: n.clock.Offset,
@@ -203,12 +200,15 @@ func (n *node) startBroker(ctx context.Context, name string, cfg *broker.Config,
 }
 
 // originalSettings returns broker.Deps.Original for a broker with some own settings.
-func (n *node) originalSettings(own []config.KV) func(set string) (*broker.Config, error) {
+func (n *node) originalSettings(own []config.KV) func() (*broker.Config, error) {
 	if n.cfg.LoadFurther == nil {
 		return nil
 	}
 	withoutChanges := append(slices.Clone(own), config.KV{Key: "brokerConfigPath"})
-	return func(set string) (*broker.Config, error) { return n.cfg.loadWithDefaults(withoutChanges, set) }
+	return func() (*broker.Config, error) {
+		loaded, err := n.cfg.LoadFurther(withoutChanges)
+		return loaded.Broker, err
+	}
 }
 
 // inServerGroup reports whether the broker belongs to the first group of the cluster. Otherwise, this server has a group of its own,
@@ -282,20 +282,18 @@ func (n *node) ownSettings(number int, group string) []config.KV {
 	return own
 }
 
-// changesFor returns the values that changed settings have for a broker: requests may have changed them for one broker only,
-// and a removed setting returns to the default in the broker's set.
+// changesFor returns the values that changed settings have for a broker: requests may have changed them for one broker only.
 func (n *node) changesFor(b *brokerPart, changes []config.KV) ([]config.KV, error) {
-	dependsOnSet := slices.ContainsFunc(changes, func(kv config.KV) bool { return safedefaults.Has(kv.Key) })
-	if len(changes) == 0 || n.cfg.LoadFurther == nil || (b.own == nil && !dependsOnSet) {
+	if len(changes) == 0 || n.cfg.LoadFurther == nil || b.own == nil {
 		return changes, nil
 	}
-	loaded, err := n.cfg.loadWithDefaults(b.own, b.Config().Defaults)
+	loaded, err := n.cfg.LoadFurther(b.own)
 	if err != nil {
 		return nil, err
 	}
 	changes = slices.Clone(changes)
 	for i := range changes {
-		changes[i].Value, _ = config.Get(loaded, changes[i].Key)
+		changes[i].Value, _ = config.Get(loaded.Broker, changes[i].Key)
 	}
 	return changes, nil
 }

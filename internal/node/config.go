@@ -7,6 +7,7 @@ import (
 	"context"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker"
@@ -61,10 +62,6 @@ type Config struct {
 	Pinned []string
 	// InFile are the keys of the broker's settings in its configuration file.
 	InFile []string
-	// Given are the keys of the broker's settings that have a safe default, and a value from any source.
-	Given []string
-	// NewDefaults is the set of defaults if this start creates a cluster or a single server; "": the built-in ones.
-	NewDefaults string
 	// LoadFurther loads the settings again, for the Broker of a further group, which has some own settings. Needed with Cluster or
 	// ControllerDir.
 	LoadFurther func(own []config.KV) (Config, error)
@@ -108,7 +105,7 @@ type Remote struct {
 // Changes are settings to change while the roles run.
 type Changes struct {
 	NameServer, Broker []config.KV
-	// Removed are the keys in Broker that have left Config.Given. They follow the set of defaults again.
+	// Removed are the keys in Broker that no source has any more. They count as not chosen again.
 	Removed []string
 }
 
@@ -175,6 +172,9 @@ func (c *Config) Kept() ([]config.Layer, error) {
 		}
 		layer, err := load(fsys, path)
 		layer.Only = only
+		layer.Settings = slices.DeleteFunc(layer.Settings, func(s config.Setting) bool {
+			return s.Key == config.DefaultsKey // A value that a server has saved must not stop the start.
+		})
 		layers = append(layers, layer)
 		return err
 	}

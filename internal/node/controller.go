@@ -15,7 +15,6 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/controller"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -66,7 +65,6 @@ func (n *node) newController() (*controller.Controller, error) {
 	cfg.Addr = hostPort(host, port)
 	if b := n.cfg.Broker; b != nil {
 		cfg.Cluster, cfg.HasData, cfg.Groups = b.Identity.Cluster, hasLog(cfg.FS, logDirs(b, "")), cmp.Or(c.Groups, defaultGroups)
-		cfg.SafeDefaults = n.cfg.DefaultsOfData() == safedefaults.Safe
 		if c.Named || cfg.HasData {
 			cfg.Group = firstGroupOf(cfg.FS, b, c.Named)
 		}

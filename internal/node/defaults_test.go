@@ -17,7 +17,7 @@ var ownKeys = map[string]string{
 	"mappedHost":                "servers must not use a forwarded port",
 	"mappedPort":                "a restart must not bind a forwarded port",
 
-	"defaultSettings":      "a new cluster has safe defaults",
+	"defaultSettings":      "a copy must tell chosen values from the defaults of a Java master",
 	"failUnconfirmedSends": "Java producers get no exception for a message that is not safe",
 	"holdUnreadMessages":   "a full disk must not remove unread messages",
 	"unreadReservedTime":   "unread messages outlast the default retention",
@@ -115,6 +115,7 @@ func TestDefaultsAreRocketMQs(t *testing.T) {
 			value, has := want[kv.Key]
 			switch {
 			case otherDefaults[kv.Key] != "":
+			case slices.Contains(config.RocketMQValues, config.KV{Key: kv.Key, Value: value}):
 			case has && value != kv.Value:
 				t.Errorf("%s is %q by default, in RocketMQ %q", kv.Key, kv.Value, value)
 			}

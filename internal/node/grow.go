@@ -14,7 +14,6 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
-	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/controller"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/environ"
@@ -166,8 +165,7 @@ func (n *node) becomeCluster(ctx context.Context, q protocol.ControllerJoinReque
 	c, err := controller.New(controller.Config{
 		FS: n.protect(n.cfg.Env.PrivateFS(), n.cfg.ControllerDir), Dir: n.cfg.ControllerDir, Addr: addr, NameServer: true, NewID: uint64(n.ownID), Cluster: b.Identity.Cluster, Group: b.Identity.Name, Groups: 1, HasData: true,
 		Replicas: int(q.Replicas), PlacedGroups: 1, Report: n.serverReport(b.Identity.Name),
-		SafeDefaults: n.brokers[0].Config().Defaults == safedefaults.Safe,
-		Key:          n.key, Gate: n.gate(), Changed: n.clusterChanged, Logger: n.log, Metrics: n.registry,
+		Key: n.key, Gate: n.gate(), Changed: n.clusterChanged, Logger: n.log, Metrics: n.registry,
 	})
 	if err != nil {
 		n.joinFailures.Failed(n.log, slog.LevelError, "another server cannot join, because the controller of this one does not start", "err", err)

@@ -21,7 +21,7 @@ import (
 // contains the offset to continue at.
 func TestPullAtEveryKindOfOffset(t *testing.T) {
 	t.Parallel()
-	s := start(t, setup{set: []string{"mappedFileSizeCommitLog=8192", "fileReservedTime=0", "cleanResourceInterval=100", "autoCreateSubscriptionGroup=false"}})
+	s := start(t, setup{set: []string{"mappedFileSizeCommitLog=8192", "fileReservedTime=0", "holdUnreadMessages=false", "cleanResourceInterval=100", "autoCreateSubscriptionGroup=false"}})
 	w := dial(t, s.broker)
 	w.createTopic("aged", 1)
 	w.createTopic("empty", 1)

@@ -17,9 +17,9 @@ import (
 )
 
 // Five servers keep the controllers' majority while two replicas of the group are stopped.
-func TestSafeDefaultsNeedTwoCopies(t *testing.T) { virtual.Test(t, testSafeDefaultsNeedTwoCopies) }
+func TestDefaultsNeedTwoCopies(t *testing.T) { virtual.Test(t, testDefaultsNeedTwoCopies) }
 
-func testSafeDefaultsNeedTwoCopies(t *testing.T) {
+func testDefaultsNeedTwoCopies(t *testing.T) {
 	c := newPlacedCluster(t, 5, "--replicas", "3", "--groups", "1")
 	c.startAll()
 	var master *server

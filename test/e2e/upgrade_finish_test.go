@@ -31,8 +31,6 @@ var needLastFormat = []string{
 	"group pause billing --member laptop",
 	"config set enableNamespaces=true --yes",
 	"namespace limit test --topics 50",
-	"cluster defaults revert --force",
-	"cluster defaults adopt",
 }
 
 // lastRelease returns the path of the program of the last release, or skips the test.
@@ -215,7 +213,6 @@ func TestWayBackThroughBackup(t *testing.T) {
 // startUpgraded starts a server on a directory that looks like that of an earlier release.
 func startUpgraded(t *testing.T) *server {
 	s := prepare(t, setup{command: "server", set: []string{"queueIndex=packed"}})
-	s.args = append(s.args, "--defaults", "rocketmq")
 	s.startReady()
 	s.awaitOutput(true, "", "produce", "orders", "order")
 	s.stop()

@@ -65,8 +65,6 @@ resources:
 
 # Settings, with the keys of docs/reference/configuration.md, such as fileReservedTime: "168".
 config: {}
-# The defaults of these settings: safe or rocketmq, see docs/rocketmq/defaults.md. "": safe. It applies when the cluster is created: an upgrade changes nothing.
-defaults: ""
 
 # The key that keeps other machines out of the cluster, from a Secret that you create. See docs/operate/tls.md.
 clusterKey:

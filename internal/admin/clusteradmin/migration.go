@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
@@ -54,6 +55,7 @@ func readSource(ctx context.Context, a *admin.Conn, addr string, settings map[st
 		return nil, fmt.Errorf("ask %s where its log begins: %w", addr, err)
 	}
 	s.Version = info["brokerVersionDesc"]
+	s.Disk = migration.DiskOf(info, time.Now())
 	if s.Topics[migration.RocksDBHalfTopic] != nil {
 		if s.RocksDBHalves, err = endOf(ctx, a, admin.Broker{Addr: addr}, migration.RocksDBHalfTopic, 0); err != nil {
 			return nil, fmt.Errorf("ask %s for its transactions in RocksDB: %w", addr, err)
@@ -63,8 +65,8 @@ func readSource(ctx context.Context, a *admin.Conn, addr string, settings map[st
 }
 
 // PlanMigration returns how to move each broker group of a target to Goddard. It only reads. With a *admin.PartialError, it returns the
-// plans of the groups that have responded.
-func PlanMigration(ctx context.Context, a *admin.Conn, t admin.Target) ([]*migration.Plan, error) {
+// plans of the groups that have responded. accepted names the rules whose loss the operator has accepted.
+func PlanMigration(ctx context.Context, a *admin.Conn, t admin.Target, accepted ...string) ([]*migration.Plan, error) {
 	nodes, err := a.Nodes(ctx, t)
 	if err != nil {
 		return nil, err
@@ -85,7 +87,7 @@ func PlanMigration(ctx context.Context, a *admin.Conn, t admin.Target) ([]*migra
 		return planGroup(ctx, a, members[first.Name], nameServers)
 	})
 	plans = slices.DeleteFunc(plans, func(p *migration.Plan) bool { return p == nil })
-	migration.ChooseWays(plans)
+	migration.ChooseWays(plans, accepted...)
 	return plans, err
 }
 

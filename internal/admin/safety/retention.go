@@ -14,7 +14,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -85,7 +84,7 @@ func holdsUnread(old, values map[string]string) bool {
 	if value, set := values[key]; set {
 		return value == "true"
 	}
-	return old[key] == "true" && values[safedefaults.Marker] != safedefaults.RocketMQ
+	return old[key] == "true"
 }
 
 // StorageLimit returns a warning if the new value of one of config.StorageLimits is lower, and otherwise nil.

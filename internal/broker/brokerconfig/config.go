@@ -44,8 +44,8 @@ type Config struct {
 	Scrub        scrub.Config
 	Loss         lossguard.Config
 
-	// Defaults selects the defaults of the settings that nobody has set, see package safedefaults. Goddard's own key.
-	Defaults string `rmq:"defaultSettings,oneof=rocketmq|safe"`
+	// Defaults is always config.SafeDefaults, see config.DefaultsKey. Goddard's own key.
+	Defaults string `rmq:"defaultSettings"`
 }
 
 // IdentityConfig holds the names, addresses and permissions of the broker.

@@ -78,7 +78,7 @@ func TestDefaults(t *testing.T) {
 		"autoCreateTopicEnable": "true", "defaultTopicQueueNums": "8", "autoCreateSubscriptionGroup": "true",
 		"sendThreadPoolQueueCapacity": "10000", "pullThreadPoolQueueCapacity": "100000", "waitTimeMillsInSendQueue": "200",
 		"waitTimeMillsInPullQueue": "5000", "longPollingEnable": "true", "shortPollingTimeMills": "1000",
-		"storeReplyMessageEnable": "true", "rejectTransactionMessage": "false", "enablePropertyFilter": "false",
+		"storeReplyMessageEnable": "true", "rejectTransactionMessage": "false", "enablePropertyFilter": "true",
 		"messageDelayLevel": "1s 5s 10s 30s 1m 2m 3m 4m 5m 6m 7m 8m 9m 10m 20m 30m 1h 2h", "flushDelayOffsetInterval": "10000",
 		"enableBroadcastOffsetStore": "true", "broadcastOffsetExpireSecond": "120", "broadcastOffsetExpireMaxSecond": "300",
 		"enableScheduleMessageStats": "true", "enableDetailStat": "true", "osPageCacheBusyTimeOutMills": "1000", "defaultQueryMaxNum": "32", "channelExpiredTimeout": "120000",

@@ -25,11 +25,12 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/nametable"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/compact"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/lossguard"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/scrub"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/tier"
 	"github.com/goddard-mq/goddard/internal/broker/view/groupcheck"
+	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/config/fault"
-	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -38,10 +39,10 @@ import (
 // DefaultPort is the default main port.
 const DefaultPort = 10911
 
-// DefaultConfig returns RocketMQ's defaults. Those of the store differ, see store.DefaultConfig.
+// DefaultConfig returns the defaults. Most are RocketMQ's, but see config.RocketMQValues and store.DefaultConfig.
 func DefaultConfig() Config {
 	return Config{
-		Defaults: safedefaults.RocketMQ,
+		Defaults: config.SafeDefaults,
 		Identity: IdentityConfig{
 			Cluster: "DefaultCluster", Name: hostName(), Role: AsyncMaster, Bind: "0.0.0.0", Port: DefaultPort,
 			Perm: protocol.PermReadWrite, RegionID: "DefaultRegion", TraceOn: true,
@@ -49,7 +50,7 @@ func DefaultConfig() Config {
 		},
 		Replication: role.Config{
 			Replicas: 2, Timeout: 3 * time.Second, MaxGap: 256 << 20, Heartbeat: 5 * time.Second, Idle: 20 * time.Second,
-			MinInSync: 1, AllAck: true, Priority: math.MaxInt32, MoveAfter: time.Minute,
+			AllAck: true, Priority: math.MaxInt32, MoveAfter: time.Minute,
 		},
 		Names: registration.Config{
 			Period: 30 * time.Second, Timeout: 24 * time.Second, ForceRegister: true, NotActive: 10 * time.Second, SplitSize: 800,
@@ -65,17 +66,17 @@ func DefaultConfig() Config {
 			LockLife: group.LockLife,
 			Check:    CheckConfig(groupcheck.DefaultLimits),
 		},
-		Send:         SendConfig{StoreReplies: true, BusyAfter: time.Second, DelayLevels: delay.DefaultLevels, DelayStats: true, DetailStats: true, DedupIDs: 4_000_000, AllowNoWait: true},
-		Transactions: TransactionConfig{Timeout: 6 * time.Second, CheckInterval: 30 * time.Second, CheckMax: 15, MaxOpen: 500_000},
+		Send:         SendConfig{StoreReplies: true, BusyAfter: time.Second, DelayLevels: delay.DefaultLevels, DelayStats: true, DetailStats: true, DedupIDs: 4_000_000, FailUnconfirmed: true},
+		Transactions: TransactionConfig{Timeout: 6 * time.Second, CheckInterval: 30 * time.Second, MaxOpen: 500_000},
 		Timer: TimerConfig{
 			Enable: true, MaxDelay: 3 * 24 * time.Hour, Precision: 1000, FileBytes: timer.DefaultFileBytes, RollWindow: 2 * 24 * 3600,
-			FlushInterval: time.Second, RecallAlways: true,
+			FlushInterval: time.Second, Recall: true, RecallAlways: true,
 		},
 		Pop: pop.DefaultConfig(),
 		Pull: PullConfig{
 			LongPolling: true, ShortPolling: time.Second, LitePull: true, ByHeap: true, QueryMax: 32,
 		},
-		Filter: FilterConfig{Keep: 24 * time.Hour, BloomErrors: 20, BloomGroups: 32},
+		Filter: FilterConfig{Properties: true, Keep: 24 * time.Hour, BloomErrors: 20, BloomGroups: 32, RolloutTimeout: time.Hour},
 		Offsets: OffsetConfig{
 			FlushInterval: 5 * time.Second, VersionStep: 500, DelayFlushInterval: 10 * time.Second, DelayVersionStep: 200,
 			Broadcast: true, BroadcastExpiry: 2 * time.Minute, BroadcastMaxExpiry: 5 * time.Minute,
@@ -85,11 +86,20 @@ func DefaultConfig() Config {
 		Upgrade: upgrade.DefaultConfig(),
 		Pools:   defaultPools(runtime.GOMAXPROCS(0)),
 		Metrics: MetricsConfig{MaxSeries: 10_000, Exporter: "DISABLE", Interval: time.Minute, Timeout: 3 * time.Second},
-		Store:   store.DefaultConfig(),
+		Store:   holdingStore(),
 		Tier:    tier.DefaultConfig(), Compaction: compact.DefaultConfig(),
 		Scrub:  scrub.DefaultConfig(),
 		Backup: BackupConfig{Interval: 24 * time.Hour},
+		Loss:   lossguard.Config{Refuse: true},
 	}
+}
+
+// holdingStore returns the defaults of a broker's store. A store by itself knows no consumer groups, and so holds nothing.
+func holdingStore() store.Config {
+	c := store.DefaultConfig()
+	c.Retention.HoldUnread = true
+	c.Retention.UnreadReserved = 14 * 24 * time.Hour
+	return c
 }
 
 func defaultPools(cpus int) PoolConfig {
@@ -120,6 +130,9 @@ func (c *Config) Validate() error {
 	var errs []error
 	invalid := func(keys fault.Keys, format string, a ...any) { errs = append(errs, keys.Errorf(format, a...)) }
 
+	if c.Defaults != config.SafeDefaults {
+		invalid(fault.Of(config.DefaultsKey), "%s=%.64s: %w", config.DefaultsKey, c.Defaults, config.ErrOneSetOfDefaults)
+	}
 	for key, name := range map[string]string{"brokerName": c.Identity.Name, "brokerClusterName": c.Identity.Cluster} {
 		if name == "" || strings.ContainsFunc(name, func(r rune) bool { return r <= ' ' || r == 0x7F }) {
 			invalid(fault.Of(key),

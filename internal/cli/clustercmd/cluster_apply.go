@@ -42,7 +42,7 @@ func newClusterApply() *cobra.Command {
 			"does not name stay as they are, so nothing is deleted. If the file has a mistake, nothing changes,\n" +
 			"and the error names the line. Changes that lose messages need --force: removing queues that still\n" +
 			"have lag, more write queues than read queues, a shorter retention time of a topic, and lower storage\n" +
-			"limits. With the safe defaults, a lower limit needs --force only if it removes unread messages, and\n" +
+			"limits. A lower limit needs --force only if it removes unread messages, and\n" +
 			"removed queues stay readable until they are consumed.",
 		Example: "  goddard cluster apply cluster.yaml --dry-run\n  goddard cluster apply cluster.yaml",
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -31,7 +31,7 @@ lists what differs: settings without an effect, unknown keys and invalid values,
 ignores silently, and defaults that are not those of RocketMQ.
 
 Conversion is not necessary: goddard broker -c reads broker.conf as it is, and goddard proxy -pc
-reads rmq-proxy.json.`,
+reads rmq-proxy.json. But an invalid value stops their start.`,
 		Example: "  goddard config convert conf/broker.conf conf/plain_acl.yml --to goddard.conf",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, files []string) error {
@@ -113,6 +113,9 @@ func (c *conversion) readProxy(file string) error {
 
 func (c *conversion) add(layer config.Layer) {
 	c.notes = append(c.notes, layer.Warnings...)
+	for _, err := range layer.Faults {
+		c.note("left out: %v", err)
+	}
 	for _, s := range accessLayer(layer).Settings {
 		if !c.convert(s) {
 			c.explain(s)
@@ -127,14 +130,12 @@ func (c *conversion) convert(s config.Setting) (known bool) {
 			continue
 		}
 		r, err := config.Read(target.Config, config.FromFile, s.KV)
-		if err == nil && !r.Ignored && !c.keys[s.Key] {
+		if err == nil && !c.keys[s.Key] {
 			_, err = config.Set(target.Config, s.Key, r.Value)
 		}
 		switch {
 		case err != nil:
 			c.note("%s: left out: %v", s.Where, err)
-		case r.Ignored:
-			c.note("%s: left out: %s", s.Where, r.Note)
 		case c.keys[s.Key] && r.Value == "true" && config.AsksForProtection(s.KV): // no file turns off what another one asks for
 			c.given[slices.IndexFunc(c.given, func(kv config.KV) bool { return kv.Key == s.Key })].Value = r.Value
 		case c.keys[s.Key] && !slices.Contains(c.given, config.KV{Key: s.Key, Value: r.Value}):

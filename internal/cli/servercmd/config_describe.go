@@ -12,7 +12,6 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/node"
 )
 
@@ -21,7 +20,6 @@ type described struct {
 	config.Entry
 	Servers     []string `json:"servers"`
 	Environment string   `json:"environment"`
-	SafeDefault string   `json:"safeDefault,omitempty"`
 }
 
 // allSettings returns all settings. Those that brokers and name servers have are listed once.
@@ -36,8 +34,7 @@ func allSettings() []described {
 			if i := slices.IndexFunc(all, func(d described) bool { return d.Key == e.Key }); i >= 0 {
 				all[i].Servers = append(all[i].Servers, role.name)
 			} else {
-				safe, _ := safedefaults.Value(e.Key)
-				all = append(all, described{e, []string{role.name}, config.EnvName(e.Key), safe})
+				all = append(all, described{e, []string{role.name}, config.EnvName(e.Key)})
 			}
 		}
 	}
@@ -75,7 +72,7 @@ docs/reference/configuration.md lists all settings.`,
 					continue
 				}
 				if _, err := fmt.Fprintf(cmd.OutOrStdout(), "%s (%s)\n  %s\n  default:  %s\n  values:   %s\n  changes:  %s\n  variable: %s\n",
-					d.Key, strings.Join(d.Servers, ", "), withoutMarks(d.Effect), d.defaults(), d.Values, d.Change, d.Environment); err != nil {
+					d.Key, strings.Join(d.Servers, ", "), withoutMarks(d.Effect), withoutMarks(d.Default), d.Values, d.Change, d.Environment); err != nil {
 					return err
 				}
 			}
@@ -91,14 +88,6 @@ docs/reference/configuration.md lists all settings.`,
 
 // withoutMarks removes the marks for code in the reference page.
 func withoutMarks(text string) string { return strings.ReplaceAll(text, "`", "") }
-
-// defaults returns the built-in default, and the safe one if that differs.
-func (d *described) defaults() string {
-	if d.SafeDefault == "" {
-		return withoutMarks(d.Default)
-	}
-	return withoutMarks(d.Default) + ", or " + d.SafeDefault + " with the safe defaults"
-}
 
 func (d *described) matches(word string) bool {
 	word = strings.ToLower(word)

@@ -51,7 +51,7 @@ func newConfigGet() *cobra.Command {
 	}
 	f.addTo(cmd)
 	cmd.Flags().BoolVar(&withOrigin, "origin", false,
-		"for the settings of the data, show whether a value is set, inherited or a safe default")
+		"for the settings of the data, show whether a value is set or inherited")
 	return cmd
 }
 

@@ -29,7 +29,7 @@ func newConfigSet() *cobra.Command {
 		Long: "Change settings of all brokers in the cluster, masters and slaves, or with --broker of one. The\n" +
 			"servers store the change, and it overrides their configuration files. The command reports settings\n" +
 			"that need a restart. On a terminal, it asks for confirmation if a lower limit makes brokers delete\n" +
-			"messages. With the safe defaults, a script needs --force if unread messages would go. After a restart,\n" +
+			"messages. A script needs --force if unread messages would go. After a restart,\n" +
 			"the flags and environment variables of a server override the change.\n\n" +
 			"In a cluster that was started with --join, the controllers store the change, and brokers that do not\n" +
 			"run or join later get it, too. --broker NAME changes one broker group, and --broker HOST:PORT one\n" +

@@ -89,9 +89,6 @@ nothing is changed. The exit code is 1 if there is a failure. For a running clus
 func (f *serverFlags) diagnose(cmd *cobra.Command, r roles) []doctor.Finding {
 	const check = "configuration"
 	s, err := f.load(cmd.Flags(), r, os.Environ())
-	if err == nil {
-		err = s.showDefaults()
-	}
 	if err != nil {
 		var findings []doctor.Finding
 		for line := range strings.Lines(err.Error()) {
@@ -114,6 +111,9 @@ func (f *serverFlags) diagnose(cmd *cobra.Command, r roles) []doctor.Finding {
 	}
 	if err := s.checkReach(); err != nil {
 		findings = append(findings, doctor.Finding{Check: check, Severity: doctor.Failure, Text: err.Error()})
+	}
+	if err := f.checkJavaStore(s, cmd.Flags()); err != nil {
+		findings = append(findings, doctor.Finding{Check: "Java store", Severity: doctor.Failure, Text: err.Error()})
 	}
 	if err := f.loadDefinitions(s); err != nil {
 		findings = append(findings, doctor.Finding{Check: check, Severity: doctor.Failure, Text: err.Error()})

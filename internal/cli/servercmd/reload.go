@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/node"
 )
 
@@ -33,11 +32,6 @@ func valuesOf(c *node.Config) roleValues {
 	}
 	if c.Broker != nil {
 		v.broker = valueMap(c.Broker)
-		for _, e := range safedefaults.Table {
-			if !slices.Contains(c.Given, e.Key) {
-				v.broker[e.Key] = "" // The value depends on the broker's set of defaults.
-			}
-		}
 	}
 	return v
 }
@@ -90,7 +84,7 @@ func (r *reloader) reload(ctx context.Context, logger *slog.Logger) {
 		c.Broker = changed(r.old.broker, values.broker, next.node.Broker)
 	}
 	for _, kv := range c.Broker {
-		if safedefaults.Has(kv.Key) && !slices.Contains(next.node.Given, kv.Key) {
+		if !next.isGiven(kv.Key) {
 			c.Removed = append(c.Removed, kv.Key)
 		}
 	}

@@ -55,6 +55,9 @@ func newRunCommand(cmd *cobra.Command, r roles) *cobra.Command {
 		if err := errors.Join(s.accessFault, f.checkVariables(s, r, os.Environ()), s.checkReach(), f.loadDefinitions(s)); err != nil {
 			return err
 		}
+		if err := f.checkJavaStore(s, cmd.Flags()); err != nil {
+			return err
+		}
 		changes := make(chan node.Changes)
 		s.node.Changes = changes
 		r := &reloader{misread: s.loaded.Misread, old: valuesOf(&s.node), changes: changes, load: func() (*settings, error) { return f.load(cmd.Flags(), r, os.Environ()) }}
@@ -171,9 +174,6 @@ func hint(err error) error {
 
 // print prints all settings of each role, and the warnings about them.
 func (s *settings) print(out, errOut io.Writer) error {
-	if err := s.showDefaults(); err != nil {
-		return err
-	}
 	for _, warning := range s.warnings {
 		_, _ = fmt.Fprintln(errOut, "goddard:", warning)
 	}

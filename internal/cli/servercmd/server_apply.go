@@ -33,7 +33,7 @@ func (f *serverFlags) loadDefinitions(s *settings) error {
 	switch {
 	case s.node.Mirror != nil:
 		return command.Usagef("--apply and --mirror exclude each other: a mirror copies the definitions of its source")
-	case s.node.InheritsDefaults():
+	case s.node.CopiesMaster():
 		s.warnings = append(s.warnings, "--apply has no effect: a slave copies the definitions of its master")
 		return nil
 	case s.node.NameServer == nil && len(s.node.Broker.Names.Addrs) == 0:

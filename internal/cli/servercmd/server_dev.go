@@ -92,7 +92,7 @@ func (d *devFlag) complete(s *settings) error {
 	case !marked && s.node.HasUsedStore():
 		return fmt.Errorf("%s has the data of a server or cluster that ran without --dev, which --dev would put at "+
 			"risk: start without --dev, or use another directory", b.Store.Root)
-	case !s.standsAlone() || s.node.InheritsDefaults():
+	case !s.standsAlone() || s.node.CopiesMaster():
 		return command.Usagef("a server with --dev runs alone: " +
 			"remove --nameserver, namesrvAddr, enableControllerMode and brokerRole=SLAVE, or start without --dev")
 	}

@@ -45,7 +45,6 @@ type serverFlags struct {
 	groups           int
 	replicas         int
 	rack             string
-	defaults         defaultsFlag
 	mirror           mirrorFlags
 	httpListen       string
 	grpc             grpcFlags
@@ -143,8 +142,10 @@ func (f *serverFlags) addTo(cmd *cobra.Command, r roles) {
 		flags.StringVar(&f.rack, "rack", "",
 			"`NAME` shared by servers that can fail together, such as a rack or a zone; the replicas of a "+
 				"group are placed in different racks")
-		f.defaults.addTo(flags)
 		f.mirror.addTo(flags)
+	}
+	if r.broker {
+		defaultsFlag{}.addTo(flags)
 	}
 	if r.controller {
 		flags.StringVar(&f.controllerListen, "controller-listen", defaultControllerListen,

@@ -8,16 +8,15 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/pflag"
 
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/node"
 	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
 )
@@ -144,7 +143,7 @@ func (f *serverFlags) loadServer(
 	if err := f.completeNode(s, flags, r, environ); err != nil {
 		return err
 	}
-	f.warnOfCombinations(s, flags, r)
+	s.warnOfCombinations(r)
 	return f.dev.complete(s)
 }
 
@@ -249,7 +248,6 @@ func (f *serverFlags) completeNode(s *settings, flags *pflag.FlagSet, r roles, e
 	if s.node.Mirror, err = f.mirror.config(s.node.Cluster, environ); err != nil {
 		return err
 	}
-	f.setDefaults(s, flags)
 	if r.proxy {
 		if err := f.addProxy(s, flags, environ); err != nil {
 			return err
@@ -276,9 +274,6 @@ func (s *settings) completeBroker() {
 	// includes the changes made at run time.
 	s.extras.exporter.Type = b.Metrics.Exporter
 	for _, kv := range config.List(b) {
-		if safedefaults.Has(kv.Key) && s.isGiven(kv.Key) {
-			s.node.Given = append(s.node.Given, kv.Key)
-		}
 		source, _ := s.loaded.Source(config.Target{Config: b}, kv.Key)
 		switch source {
 		case config.FromFlag, config.FromEnvironment:
@@ -305,14 +300,11 @@ func (s *settings) completeBroker() {
 }
 
 // warnOfCombinations adds warnings for combinations of settings that are valid, but probably not intended.
-func (f *serverFlags) warnOfCombinations(s *settings, flags *pflag.FlagSet, r roles) {
+func (s *settings) warnOfCombinations(r roles) {
 	s.warnings = append(s.warnings, s.proxyFile.unusedAccess(&s.node)...)
 	if r.nameServer && r.broker && isLocal(s.node.NameServer.Listen.Bind) && !isLocal(s.node.Broker.Identity.Bind) {
 		s.warnings = append(s.warnings, "clients on other machines reach the broker but not the name server, "+
 			"which listens on "+s.node.NameServer.Listen.Bind+"; --listen opens both")
-	}
-	if f.configFile != "" && !flags.Changed("data") && !f.dev.on {
-		s.warnings = append(s.warnings, s.javaStoreWarning()...)
 	}
 }
 
@@ -356,31 +348,6 @@ func (f *serverFlags) loadConsole(s *settings, flags *pflag.FlagSet, environ []s
 		return command.Usagef("--http-listen is empty: the console needs a port")
 	}
 	return nil
-}
-
-// javaStoreWarning returns a warning if the broker would start with an empty store, although there is a store in
-// $HOME/store. That directory is the default of a Java broker, but not of Goddard. So the user probably meant to
-// continue with that store, and forgot to set storePathRootDir.
-func (s *settings) javaStoreWarning() []string {
-	b := s.node.Broker
-	home, err := os.UserHomeDir()
-	if b == nil || err != nil {
-		return nil
-	}
-	if source, _ := s.loaded.Source(config.Target{Config: b}, "storePathRootDir"); source != config.FromDefault {
-		return nil
-	}
-	exists := func(root string) bool {
-		_, err := os.Stat(filepath.Join(root, "commitlog"))
-		return err == nil
-	}
-	other := filepath.Join(home, "store")
-	if exists(b.Store.Root) || !exists(other) {
-		return nil
-	}
-	return []string{"the broker starts without messages, in " + b.Store.Root +
-		": the file does not set storePathRootDir; " +
-		"to continue with the store that RocketMQ uses by default, add --set storePathRootDir=" + other}
 }
 
 // layersBelow returns the sources of settings that have a lower priority than the changes that admin requests make at
@@ -522,6 +489,30 @@ func (s *settings) checkReach() error {
 		}
 	}
 	return nil
+}
+
+// standsAlone reports whether the broker uses no other name servers or controllers than those of its process. Otherwise
+// it is added to servers that may have run for a long time.
+func (s *settings) standsAlone() bool {
+	b := s.node.Broker
+	ownPort := strconv.Itoa(int(s.node.NameServer.Listen.Port))
+	return !b.Replication.Controller && !slices.ContainsFunc(b.Names.Addrs, func(addr string) bool {
+		host, port, _ := net.SplitHostPort(addr)
+		return port != ownPort || (!isLocal(host) && host != b.Identity.IP) || isOtherLoopback(host, s.node.NameServer.Listen.Bind)
+	})
+}
+
+// isOtherLoopback reports whether a host is a loopback address at which a server that is bound to bind does not listen.
+func isOtherLoopback(host, bind string) bool {
+	to, _ := netip.ParseAddr(host)
+	own, err := netip.ParseAddr(bind)
+	return to.IsLoopback() && err == nil && !own.IsUnspecified() && own.Unmap() != to.Unmap()
+}
+
+// isGiven reports whether a setting of the broker has a value from any source.
+func (s *settings) isGiven(key string) bool {
+	_, where := s.loaded.Source(config.Target{Config: s.node.Broker}, key)
+	return where != ""
 }
 
 // isLocal reports whether a host is a loopback address or "localhost".

@@ -282,7 +282,6 @@ func TestSettingsWithoutEffectWarn(t *testing.T) {
 		"diskSpaceWarningLevelRatio=98":  "90 is used",
 		"registerNameServerPeriod=1000":  "10000 is used",
 		"metricsExporterType=LOG":        "metricsExporterType=LOG has no effect",
-		"metricsExporterType=OTLP_GRPC":  "ignored: metricsGrpcExporterTarget is empty",
 		"metricsGrpcExporterHeader=k:v":  "metricsGrpcExporterHeader=*** has no effect",
 		"metricsPromExporterPort=5558":   "has no effect without metricsExporterType=PROM",
 		"controllerAddr=127.0.0.1:9878":  "has no effect without enableControllerMode=true",
@@ -290,7 +289,6 @@ func TestSettingsWithoutEffectWarn(t *testing.T) {
 		"flushIntervalCommitLog=100":     "has no effect with flushDiskType=SYNC_FLUSH",
 		"inSyncReplicas=3":               "does not wait for slaves",
 		"totalReplicas=3":                "totalReplicas has no effect",
-		"deleteWhen=4:00":                "ignored: deleteWhen",
 		"diskMaxUsedSpaceRatio=88":       "",
 		"metricsPromExporterPort=5557":   "",
 	} {

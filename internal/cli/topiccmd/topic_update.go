@@ -31,7 +31,7 @@ func newTopicUpdate() *cobra.Command {
 			"To change the number of queues of a topic in use, prefer 'goddard topic expand' and\n" +
 			"'goddard topic shrink', which lose no messages. This command does not remove queues with unread\n" +
 			"messages, unless --force is given.\n\n" +
-			"With the safe defaults, a shorter retention time needs --force if it removes unread messages. On a\n" +
+			"A shorter retention time needs --force if it removes unread messages. On a\n" +
 			"terminal, the command asks for confirmation instead.",
 		Example: "  goddard topic update orders --queues 32\n  goddard topic update orders --perm r\n" +
 			"  goddard topic update orders --retention 7d",

@@ -31,7 +31,8 @@ type Plan struct {
 }
 
 // ChooseWays completes the plans of the broker groups behind the same name servers. It chooses the simplest way in which no send fails.
-func ChooseWays(plans []*Plan) {
+// accepted names the rules whose loss the operator has accepted.
+func ChooseWays(plans []*Plan, accepted ...string) {
 	for _, p := range plans {
 		p.Runs, p.Ready = "Goddard", true
 		if p.Source != nil {
@@ -44,7 +45,7 @@ func ChooseWays(plans []*Plan) {
 			p.Way = Mirror
 		}
 		if p.Source != nil {
-			p.Ready, p.Commands = p.Findings.Refusal(p.Way, nil) == nil, p.commands()
+			p.Ready, p.Commands = p.Findings.Refusal(p.Way, accepted) == nil, p.commands()
 		}
 	}
 }
@@ -71,7 +72,8 @@ func (p *Plan) commands() []string {
 		"goddard mirror promote -n MIRROR:9876")
 }
 
-// writeSettings returns the lines of a command that writes the configuration file of the new server, with all settings of the data.
+// writeSettings returns the lines of a command that writes the configuration file of the new server, with the settings of the data.
+// It leaves out those of RocketMQ's defaults that Goddard replaces.
 func (p *Plan) writeSettings(settings ...string) []string {
 	settings = append(settings, "brokerClusterName="+p.Cluster)
 	for _, key := range config.DataKeys() {
@@ -79,7 +81,9 @@ func (p *Plan) writeSettings(settings ...string) []string {
 			if key == CheckLimit {
 				value = ChecksBeforeMove(value)
 			}
-			settings = append(settings, key+"="+value)
+			if !config.Known(key) || !slices.Contains(config.RocketMQValues, config.KV{Key: key, Value: value}) {
+				settings = append(settings, key+"="+value)
+			}
 		}
 	}
 	lines := []string{`printf '%s\n' \`}

@@ -76,6 +76,14 @@ var rules = []rule{{
 		[]string{"allow reading with 'goddard topic update TOPIC --perm rw'"}},
 	unreadableCompacted, nil,
 }, {
+	Finding{"small-disk", Loss, allWays, "RocketMQ removes unread messages from a full disk, but Goddard keeps them, so one " +
+		"backlog can stop all sends until the move is finished", []string{
+		"either add disk space, or lower fileReservedTime to what the disk holds",
+		"or add holdUnreadMessages=false to the configuration file, and remove it after 'goddard cluster upgrade finish'",
+		"or, if the new disk is larger or you accept refused sends, add --accept-loss small-disk",
+	}},
+	smallDisk, nil,
+}, {
 	Finding{"large-messages", Warning, allWays, "Goddard neither accepts nor delivers a message of more than 16 MiB",
 		[]string{"if com.rocketmq.remoting.frameMaxLength was raised too, stop sending such messages, and wait until they are consumed"}},
 	largeMessages, nil,

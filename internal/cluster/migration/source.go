@@ -28,6 +28,7 @@ type Source struct {
 	JavaSlaves    []string // addresses
 	LogBegin      int64    // physical offset; above 0 if retention has removed messages
 	RocksDBHalves int64    // the end of the queue of RocksDBHalfTopic
+	Disk          Disk
 }
 
 // Elects reports whether a Java broker with these settings gets its role from an election.

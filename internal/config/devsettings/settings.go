@@ -30,9 +30,7 @@ var Broker = []config.KV{
 	{Key: "brokerFastFailureEnable", Value: "false"},
 	{Key: "osPageCacheBusyTimeOutMills", Value: "60000"},
 
-	// RocketMQ turns these features off.
-	{Key: "enablePropertyFilter", Value: "true"},
-	{Key: "recallMessageEnable", Value: "true"},
+	// Traces are off by default.
 	{Key: "traceTopicEnable", Value: "true"},
 }
 

@@ -45,7 +45,7 @@ func (c *Call) Planned(warnings safety.Warnings) (*Warned, error) {
 
 // Forcing is the parameter of a change that brokers refuse if it removes unread messages.
 type Forcing struct {
-	Force bool `json:"force" doc:"true makes the change even if it removes unread messages; default: a cluster with the safe defaults refuses that"`
+	Force bool `json:"force" doc:"true makes the change even if it removes unread messages; default: brokers refuse that"`
 }
 
 // RefuseLoss returns an error if the brokers would refuse a change, unless it is forced.

@@ -93,7 +93,7 @@ func (c *Cleaner) MeasureDisks() {
 
 // Pressed reports whether a round of cleaning should not wait for its interval, because the disk is above
 // diskSpaceCleanForciblyRatio and has grown since the last round. Otherwise a small disk could reach the level at which
-// sends are refused in between. This is part of the safe defaults.
+// sends are refused in between.
 func (c *Cleaner) Pressed() bool {
 	cfg := c.o.Config()
 	_, clean, _ := cfg.DiskLevels()
@@ -101,7 +101,7 @@ func (c *Cleaner) Pressed() bool {
 }
 
 // KeepsRoom reports whether a nearly full disk is harmless, because the rounds of cleaning can make enough room, and
-// remove only messages that no group holds. This is part of the safe defaults.
+// remove only messages that no group holds.
 func (c *Cleaner) KeepsRoom() bool {
 	cfg := c.o.Config()
 	_, clean, refuse := cfg.DiskLevels()

@@ -28,7 +28,7 @@ const AttrMemberExpiry = "member.expiry"
 
 // The default and the limits of AttrMemberExpiry.
 const (
-	DefaultMemberExpiry = 10 * time.Minute
+	DefaultMemberExpiry = 24 * time.Hour
 	minMemberExpiry     = time.Second
 	maxMemberExpiry     = 168 * time.Hour
 )

@@ -25,6 +25,10 @@ type HoldError struct {
 	Private bool
 }
 
+// wholeLogRemedy ends the text of a refusal of all sends, which occurs only while backlogs cannot move out of the log.
+const wholeLogRemedy = ". When no Java broker is left, 'goddard cluster upgrade finish' keeps a backlog from stopping other " +
+	"topics. With 'goddard config set holdUnreadMessages=false', a full disk removes unread messages instead"
+
 // maxNamed is the number of groups or topics that the text of a HoldError names.
 const maxNamed = 10
 
@@ -72,12 +76,12 @@ func (e *HoldError) text(visible func(*LogHold) bool) string {
 	case e.Topic != "":
 		return fmt.Sprintf("%s: topic %s has %d MiB that %s must still read: %s", ErrTopicFull, e.Topic, e.Bytes>>20, who, HoldRemedy(e.Topic))
 	case first == nil:
-		return "consumer groups have unread messages in them, which an administrator sees with 'goddard group check'"
+		return "consumer groups have unread messages in them, which an administrator sees with 'goddard group check'" + wholeLogRemedy
 	case len(groups) == 1:
-		return fmt.Sprintf("%s has %d unread messages in topic %s: %s", who, first.Messages, first.Topic, HoldRemedy(topics...))
+		return fmt.Sprintf("%s has %d unread messages in topic %s: %s", who, first.Messages, first.Topic, HoldRemedy(topics...)+wholeLogRemedy)
 	}
 	return fmt.Sprintf("group %s has %d unread messages in topic %s, and the log is held by %s: %s",
-		first.Group, first.Messages, first.Topic, who, HoldRemedy(topics...))
+		first.Group, first.Messages, first.Topic, who, HoldRemedy(topics...)+wholeLogRemedy)
 }
 
 func withName(names []string, name string) []string {

@@ -10,5 +10,4 @@ const (
 	OwnSettingsField       = "ownSettings"       // an operator has set them for this broker
 	RemovedSettingsField   = "removedSettings"   // an operator had set them, and has removed them from the file or the flags
 	InheritedSettingsField = "inheritedSettings" // their values come from a master or a backup
-	SafeSettingsField      = "safeSettings"      // they have their safe defaults
 )

@@ -23,7 +23,7 @@ import (
 func TestJavaDeliversMovedMessagesOnce(t *testing.T) {
 	rig.Long(t)
 	set := []string{"transactionTimeOut=8000", "transactionCheckInterval=5000", "mappedFileSizeCommitLog=1048576", "maxMessageSize=262144",
-		"recallMessageEnable=true", "cleanResourceInterval=1000"}
+		"recallMessageEnable=true", "cleanResourceInterval=1000", "holdUnreadMessages=false", "refuseLossyChanges=false"}
 	for _, oldFile := range []string{"removed", "kept"} {
 		t.Run(oldFile, func(t *testing.T) {
 			must := func(err error) {

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/test/interop/rig"
 )
 
@@ -29,7 +30,11 @@ type answer struct {
 // probes-later.txt must fail; remove one from the list when it passes.
 func TestProbes(t *testing.T) {
 	later := readList(t, "probes-later.txt")
-	s := rig.Start(t)
+	var asJava []string
+	for _, kv := range config.RocketMQValues {
+		asJava = append(asJava, kv.Key+"="+kv.Value)
+	}
+	s := rig.Start(t, asJava...)
 	cmd := exec.Command("python3", "-B", "../../oracle/probes/run", "--namesrv", s.NameServer(), "--broker", s.Broker())
 	var errs bytes.Buffer
 	cmd.Stderr = &errs

@@ -38,6 +38,9 @@ var whole admin.Target
 
 func start(t *testing.T) *cluster { return startWith(t, nil) }
 
+// allowingLoss lets a broker accept every change, as a Java broker does. Only the tool then warns of a loss.
+func allowingLoss(c *broker.Config) { c.Loss.Refuse = false }
+
 func startWith(t *testing.T, configure func(*broker.Config)) *cluster {
 	c := &cluster{T: t, Cluster: testcluster.Start(t, testcluster.Config{Broker: configure})}
 	var err error
@@ -135,7 +138,7 @@ func at(settings ...*protocol.TopicConfig) safety.Configs {
 
 func TestChangesOfATopic(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		c := start(t)
+		c := startWith(t, allowingLoss)
 		const (
 			tiered    = "tiered.local.time=1"
 			lite      = "message.type=LITE"
@@ -201,7 +204,7 @@ func TestChangesOfATopic(t *testing.T) {
 
 func TestChangesAreComparedWithTheCluster(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		c := start(t)
+		c := startWith(t, allowingLoss)
 		ctx := t.Context()
 		one := admin.Target{Broker: c.master.Name}
 		c.expect("set", safety.TopicSet(ctx, c.conn, whole, topic(2, 2)), "unread")

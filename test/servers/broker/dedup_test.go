@@ -338,7 +338,10 @@ func testWindowSurvivesFailover(t *testing.T) {
 // A duplicate must not be acknowledged while the first message can still be lost.
 func TestDuplicateWaitsForTheFirstMessage(t *testing.T) {
 	t.Parallel()
-	g, hang, release := startHanging(t, func(c *broker.Config) { c.Replication.MinInSync = 2 })
+	g, hang, release := startHanging(t, func(c *broker.Config) {
+		answeringStatuses(c)
+		c.Replication.MinInSync = 2
+	})
 	master := g.replicas[0]
 	master.success(protocol.UpdateAndCreateTopic, topicExt(g.topic, ext{"attributes": "+dedup.window=1h"}))
 	g.accepts(master, "a")

@@ -393,7 +393,10 @@ func testTruncatedMessagesAreKept(t *testing.T, long bool) {
 // The disk of a follower hangs while a message waits for it. The master continues alone, and says that there is only one copy.
 func TestInSyncSetShrinksDuringSend(t *testing.T) {
 	t.Parallel()
-	g, hang, release := startHanging(t, func(c *broker.Config) { c.Replication.MinInSync = 2 })
+	g, hang, release := startHanging(t, func(c *broker.Config) {
+		answeringStatuses(c)
+		c.Replication.MinInSync = 2
+	})
 	master := g.replicas[0]
 	g.accepts(master, "a")
 	hang()

@@ -85,7 +85,7 @@ func (r *running) pullAs(c *remoting.Conn, topic, group string, queue int32, off
 
 func TestInvalidFilter(t *testing.T) {
 	t.Parallel()
-	r := start(t, checkAtOnce)
+	r := start(t, checkAtOnce, withoutSQL)
 	topic, g, member := r.topic(), r.group(), r.dial(nil)
 	subscribe := func(expression string, version int64) {
 		s := subscription(t, topic, "*", version)

@@ -200,7 +200,7 @@ func TestUnregister(t *testing.T) {
 
 func TestCheckClientConfig(t *testing.T) {
 	t.Parallel()
-	r := start(t)
+	r := start(t, withoutSQL)
 	for _, c := range []struct {
 		situation, body string
 		code            int32

@@ -16,7 +16,7 @@ import (
 
 func TestTopicCreatedAgainWithFewerQueues(t *testing.T) {
 	t.Parallel()
-	r := start(t)
+	r := start(t, allowingLoss)
 	topic, behind, done, later := name("T"), r.group(), r.group(), r.group()
 	define := func(read, write int) []protocol.GroupFault {
 		r.success(protocol.UpdateAndCreateTopic, topicExt(topic, ext{"readQueueNums": read, "writeQueueNums": write}))

@@ -42,7 +42,7 @@ func upgrading(t testing.TB, fsys vfs.FS, cfg broker.Config) {
 	}
 }
 
-// filling is a broker with the holds of the safe defaults, on a disk that holds about 400 messages of filling.produce.
+// filling is a broker with the default holds, on a disk that holds about 400 messages of filling.produce.
 type filling struct {
 	*running
 	clock *clock

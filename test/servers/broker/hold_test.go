@@ -28,7 +28,7 @@ import (
 
 const oneDay = 24 * time.Hour
 
-// holding gives a broker the holds of the safe defaults, and lets it remove expired files at any hour.
+// holding gives a broker the default holds, and lets it remove expired files at any hour.
 func holding(c *broker.Config) {
 	smallLogFiles(c)
 	r := &c.Store.Retention

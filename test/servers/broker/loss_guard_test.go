@@ -50,7 +50,7 @@ func (r *running) setting(key string) string {
 func TestLossySettingsNeedForce(t *testing.T) {
 	t.Parallel()
 	c := newClock()
-	r := startWith(t, testConfig(t, refusingLoss), c.set)
+	r := startWith(t, testConfig(t, expiringUnread), c.set)
 	topic, group := r.backlog("")
 	c.pass(5 * time.Hour)
 	r.send(topic, "young", nil)
@@ -79,9 +79,9 @@ func TestLossySettingsNeedForce(t *testing.T) {
 	r.wantRefusal(r.call(protocol.UnsetBrokerConfig, ext{"keys": "fileReservedTime"}), "goddard config unset fileReservedTime")
 }
 
-func TestLossyChangesOnlyWarnByDefault(t *testing.T) {
+func TestLossyChangesThatAreAllowedWarn(t *testing.T) {
 	t.Parallel()
-	r := start(t)
+	r := start(t, allowingLoss)
 	_, group := r.backlog("")
 	r.success(protocol.UpdateBrokerConfig, nil, text("fileReservedBytes=1")...)
 	if !strings.Contains(r.log.String(), "group "+group+" loses 7 unread messages") {
@@ -105,7 +105,7 @@ func TestChoosingTheDefaultTimeEndsTheHold(t *testing.T) {
 func TestShorterTimeOfTopicNeedsForce(t *testing.T) {
 	t.Parallel()
 	c := newClock()
-	r := startWith(t, testConfig(t, refusingLoss), c.set)
+	r := startWith(t, testConfig(t, expiringUnread), c.set)
 	topic, group := r.backlog("+reserve.time=200")
 	c.pass(100 * time.Hour)
 	update := func(attributes string) answer {
@@ -153,7 +153,7 @@ func TestLossInLightQueuesNeedsForce(t *testing.T) {
 func TestShorterChecksOfTransactionsNeedForce(t *testing.T) {
 	t.Parallel()
 	c := newClock()
-	r := startWith(t, testConfig(t, refusingLoss), c.set)
+	r := startWith(t, testConfig(t, func(c *broker.Config) { c.Transactions.CheckMax = 15 }), c.set)
 	half := props("TRAN_MSG=true PGROUP=producers UNIQ_KEY=one")
 	half["f"] = 4
 	r.send(r.topic(), "m", half)

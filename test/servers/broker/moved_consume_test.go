@@ -22,7 +22,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// startMoving runs a broker with the holds of the safe defaults, whose store has room for only a few log files.
+// startMoving runs a broker with the default holds, whose store has room for only a few log files.
 func startMoving(t *testing.T, change ...func(*broker.Config)) *running {
 	t.Helper()
 	limited := func(c *broker.Config) { c.Store.Retention.ReservedBytes = 12 * smallLogFile }

@@ -103,7 +103,7 @@ func TestBlockingMessageWithAFullLookAhead(t *testing.T) {
 
 func TestPullIsFilteredByItsOwnMember(t *testing.T) {
 	t.Parallel()
-	r := start(t, func(c *broker.Config) { c.Filter.Properties = true })
+	r := start(t, func(c *broker.Config) { c.Filter.RolloutTimeout = 0 })
 	topic, g := r.topic(), r.group()
 	for _, tag := range []string{"A", "B", "C"} {
 		r.send(topic, tag, props(message.PropTags+"="+tag))

@@ -148,7 +148,7 @@ func TestLateRequestsCreateNoGroup(t *testing.T) {
 
 func TestPullRefusals(t *testing.T) {
 	t.Parallel()
-	r := start(t)
+	r := start(t, withoutSQL)
 	topic, group := r.topic(func(c *protocol.TopicConfig) { c.ReadQueueNums, c.WriteQueueNums = 2, 4 }), r.group()
 	unreadable := r.topic(func(c *protocol.TopicConfig) { c.Perm = protocol.PermWrite })
 	disabled := r.group(func(c *protocol.SubscriptionGroupConfig) { c.ConsumeEnable = false })

@@ -33,7 +33,7 @@ func (p *popper) setQueueCount(n int) {
 
 func TestGroupCheckSeesBroadcastMembers(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		p := start(t).popper(deliverToAll)
+		p := start(t, allowingLoss).popper(deliverToAll)
 		hasFaults := func(want ...string) {
 			t.Helper()
 			var got []string

@@ -376,7 +376,7 @@ func TestConsumerIsAheadOfTheMaster(t *testing.T) {
 // A slave that is connected, but confirms nothing. The messages are stored and delivered all the same.
 func TestFrozenSlave(t *testing.T) {
 	t.Parallel()
-	master := startMaster(t, func(c *broker.Config) {
+	master := startMaster(t, allowingNoWait, func(c *broker.Config) {
 		c.Identity.Role, c.Replication.Timeout = brokerconfig.SyncMaster, 10*time.Millisecond
 	})
 	topic := master.topic()

@@ -28,7 +28,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// onDisk is a broker with the holds of the safe defaults on a simulated disk.
+// onDisk is a broker with the default holds on a simulated disk.
 type onDisk struct {
 	*running
 	disk  *faultfs.Disk
@@ -299,6 +299,7 @@ func TestChangedSettingsRemoveNoMovedMessages(t *testing.T) {
 		b.turnOver()
 
 		b.configure("fileReservedTime", "720")
+		b.configure("refuseLossyChanges", "false")
 		setReadQueues := func(n int) {
 			b.success(protocol.UpdateAndCreateTopic, ext{
 				"topic": hidden, "defaultTopic": "TBW102", "readQueueNums": n, "writeQueueNums": 1, "perm": 6, "topicFilterType": "SINGLE_TAG", "order": false,

@@ -18,7 +18,7 @@ import (
 func TestSentMessagesThatCancelTimedOnes(t *testing.T) {
 	t.Parallel()
 	c := newClock()
-	r := startWith(t, testConfig(t), c.set)
+	r := startWith(t, testConfig(t, withoutRecall), c.set)
 	topic, other := r.topic(), r.topic()
 	due, _ := inMs(hour)
 	for _, id := range []string{"A", "B", "C", "kept"} {

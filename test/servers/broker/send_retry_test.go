@@ -17,7 +17,7 @@ import (
 // error, the consumer commits the original. A copy that the next master may lack must therefore get an error.
 func TestUnconfirmedSendToRetryTopic(t *testing.T) {
 	t.Parallel()
-	master := startMaster(t)
+	master := startMaster(t, allowingNoWait)
 	topic := master.topic()
 	retry := protocol.RetryTopic(master.group())
 	master.send(retry, "creates the retry topic", nil)

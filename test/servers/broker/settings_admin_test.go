@@ -109,7 +109,7 @@ func TestSettingsThatNeedTheKey(t *testing.T) {
 	for _, line := range []string{
 		"brokerRole=SLAVE", "namesrvAddr=127.0.0.1:1", "allAckInSyncStateSet=false", "inSyncReplicas=1", "minInSyncReplicas=1", "slaveTimeout=1", "haMaxGapNotInSync=0",
 		"flushDiskType=ASYNC_FLUSH", "brokerIP1=192.0.2.1", "brokerIP2=192.0.2.1", "listenPort=1", "mappedHost=192.0.2.1", "brokerElectionPriority=1", "haHousekeepingInterval=1", " brokerIP1 : 192.0.2.1",
-		"defaultSettings=rocketmq", "failUnconfirmedSends=false", "allowSendWithoutWait=true",
+		"failUnconfirmedSends=false", "allowSendWithoutWait=true",
 	} {
 		if a := r.call(protocol.UpdateBrokerConfig, nil, text("traceOn=false\n"+line)...); a.Code != protocol.NoPermission || !strings.Contains(a.Remark, "--cluster-key-file") {
 			t.Errorf("%s: code %d %s", line, a.Code, a.Remark)
@@ -119,9 +119,6 @@ func TestSettingsThatNeedTheKey(t *testing.T) {
 		t.Error("a part of a refused update was applied")
 	}
 	r.success(protocol.UpdateBrokerConfig, nil, text("traceOn=false")...)
-	if a := r.call(protocol.UpdateBrokerConfig, nil, text("defaultSettings=safe")...); a.Code == protocol.NoPermission {
-		t.Errorf("adopting the safe defaults needs the key: %s", a.Remark)
-	}
 }
 
 // Settings that become part of every message, or of answers, cannot make them invalid.

@@ -182,7 +182,7 @@ func TestCancelTimedMessages(t *testing.T) {
 
 func TestRecallErrors(t *testing.T) {
 	t.Parallel()
-	r := start(t)
+	r := start(t, withoutRecall)
 	topic, other := r.topic(), r.topic()
 	handle := func(topic, broker string, in time.Duration) string {
 		return protocol.RecallHandle{Topic: topic, Broker: broker, DeliverAt: time.Now().Add(in).UnixMilli(), ID: "u"}.String()

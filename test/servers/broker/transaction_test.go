@@ -466,7 +466,7 @@ func TestEndAfterTheImmunity(t *testing.T) {
 // A shorter interval takes effect at once, not after the longer one.
 func TestCheckIntervalIsChanged(t *testing.T) {
 	t.Parallel()
-	r := start(t, quickChecks, func(c *broker.Config) { c.Transactions.CheckInterval = time.Hour })
+	r := start(t, quickChecks, allowingLoss, func(c *broker.Config) { c.Transactions.CheckInterval = time.Hour })
 	topic, group := r.topic(), name("P")
 	p := r.producer("p", group)
 	r.sendHalf(topic, group, "x", "")

@@ -14,7 +14,7 @@ import (
 
 func TestApplyRefusesWithTheReason(t *testing.T) {
 	t.Parallel()
-	c := testcluster.Start(t, testcluster.Config{})
+	c := testcluster.Start(t, unguarded())
 	const longer = "topics: [{name: t, queues: 1, attributes: {reserve.time: 720}}, {name: plain, queues: 1}]"
 	must(t, c, longer, "cluster", "apply", "-")
 	for file, want := range map[string]string{

@@ -395,6 +395,7 @@ func TestConsumeRefusesWhatItCanNotDo(t *testing.T) {
 	c := testcluster.Start(t, testcluster.Config{})
 	must(t, c, "", "topic", "create", "news")
 	must(t, c, "", "produce", "news", "one")
+	must(t, c, "", "config", "set", "enablePropertyFilter=false")
 	for _, test := range []struct {
 		situation string
 		args      []string

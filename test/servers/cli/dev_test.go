@@ -45,7 +45,7 @@ func TestDevSettingsAreDefaults(t *testing.T) {
 		t.Fatal(err)
 	}
 	environ := []string{"TMPDIR=" + tmp, "GODDARD_QUICK_RETRIES=false"}
-	_, out, errOut := runProgram(t, environ, "server", "--dev", "-p", "-c", file, "--defaults=rocketmq", "--set=flushDiskType=SYNC_FLUSH")
+	_, out, errOut := runProgram(t, environ, "server", "--dev", "-p", "-c", file, "--set=flushDiskType=SYNC_FLUSH")
 	for _, want := range strings.Fields("transactionTimeOut=7000 quickRetries=false flushDiskType=SYNC_FLUSH " +
 		"enablePropertyFilter=true traceTopicEnable=true transactionCheckInterval=100") {
 		if !strings.Contains(out, "\n"+want+"\n") {

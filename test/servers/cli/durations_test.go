@@ -29,7 +29,7 @@ func TestRetentionOfTopics(t *testing.T) {
 		{"twice", "topic update orders --retention 2d -a reserve.time=1", exitUsage, "", "only one of the two"},
 		{"remove", "topic update orders --retention default", exitOK, `.*, default retention\n`, ""},
 		{"remove again", "topic update orders --retention default", exitOK, `.*`, ""},
-		{"a setting", "config set fileReservedTime=1w -b broker-b", exitOK, `.*fileReservedTime=168, was 72\n`, ""},
+		{"a setting", "config set fileReservedTime=1w -b broker-b", exitOK, `.*fileReservedTime=168, was 72\n`, "older than 7d"},
 		{"no rounding of a setting", "config set fileReservedTime=90m", exitUsage, "", "whole number of hours"},
 		{"brokers differ", describe, exitOK, `.*at broker-a: 3d, from the broker's .*at broker-b: 7d, from .*`, ""},
 		{"tiered", "topic update orders -a tiered.local.time=1d", exitOK, `.*`, "tieredStoreURL"},
@@ -41,7 +41,7 @@ func TestRetentionOfTopics(t *testing.T) {
 
 func TestDefinitionsWithUnits(t *testing.T) {
 	t.Parallel()
-	c := testcluster.Start(t, testcluster.Config{})
+	c := testcluster.Start(t, unguarded())
 	const file = `
 topics: [{name: orders, queues: 1, attributes: {reserve.time: 7d}}]
 groups: [{name: billing, timeoutMinutes: 2h}]

@@ -10,13 +10,12 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/client"
-	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 )
 
 func TestCommandsThatCouldRemoveUnreadMessages(t *testing.T) {
 	t.Parallel()
-	c := testcluster.Start(t, testcluster.Config{Brokers: 2, Broker: func(c *broker.Config) { c.Loss.Refuse = true }})
+	c := testcluster.Start(t, testcluster.Config{Brokers: 2})
 	must(t, c, "", "topic", "create", "orders", "--queues", "2", "--broker", "broker-b")
 	must(t, c, "", "group", "create", "billing")
 	must(t, c, "", "produce", "orders", "a", "b", "c", "d")
@@ -66,12 +65,10 @@ func TestCommandsThatCouldRemoveUnreadMessages(t *testing.T) {
 	}
 }
 
-func TestWarningsWithTheSafeDefaults(t *testing.T) {
+func TestWarningsAboutDiskLevels(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
-	must(t, c, "", "cluster", "defaults", "adopt")
 	for _, s := range []invocation{
-		{"a trial", "cluster defaults revert --dry-run", exitOK, `These brokers would.*`, "brokers delete messages that are older than"},
 		{"early cleaning", "config set diskSpaceCleanForciblyRatio=30", exitOK, `.*`, "except unexpired ones that a group holds"},
 		{"a low level of refusal", "config set diskSpaceWarningLevelRatio=9", exitOK, `.*`, "refuse all sends while their disk is more than 35 % full"},
 	} {

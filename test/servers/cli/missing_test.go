@@ -55,7 +55,7 @@ func TestCommandsNameServersOfTheWrongRole(t *testing.T) {
 // Queues with messages that a group has still to consume are removed only by force.
 func TestTopicIsNotShrunkOverUnreadMessages(t *testing.T) {
 	t.Parallel()
-	c := testcluster.Start(t, testcluster.Config{})
+	c := testcluster.Start(t, unguarded())
 	must(t, c, "", "topic", "create", "orders", "--queues", "4")
 	for _, queue := range []string{"0", "2", "3", "3"} {
 		must(t, c, "", "produce", "orders", "m", "--queue", "broker-a:"+queue)

@@ -8,7 +8,6 @@ package cli_test
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"io"
 	"net/http"
 	"os"
@@ -161,31 +160,6 @@ func TestPrintConfig(t *testing.T) {
 	}
 	if t.Failed() {
 		t.Log(out)
-	}
-}
-
-// A configuration file without storePathRootDir is that of a Java broker whose store is in the home directory.
-func TestStoreInTheHomeDirectory(t *testing.T) {
-	t.Parallel()
-	home := t.TempDir()
-	file := filepath.Join(home, "broker.conf")
-	if err := errors.Join(os.WriteFile(file, []byte("brokerName=a\n"), 0o644), os.MkdirAll(filepath.Join(home, "store", "commitlog"), 0o755)); err != nil {
-		t.Fatal(err)
-	}
-	advice := "--set storePathRootDir=" + filepath.Join(home, "store")
-	for _, test := range []struct {
-		args []string
-		want bool
-	}{
-		{[]string{"-c", file}, true},
-		{[]string{"-c", file, "--data", t.TempDir()}, false},
-		{[]string{"-c", file, "--set", "storePathRootDir=" + t.TempDir()}, false},
-		{nil, false},
-	} {
-		code, _, errOut := runProgram(t, []string{"HOME=" + home}, append([]string{"broker", "--print-config"}, test.args...)...)
-		if code != exitOK || strings.Contains(errOut, advice) != test.want {
-			t.Errorf("%q: exit code %d, %s", test.args, code, errOut)
-		}
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 )
 
@@ -24,7 +25,7 @@ func TestCommandsAndMqadminWarnAlike(t *testing.T) {
 		"soon delete older messages":  {"mqadmin updateBrokerConfig -c DefaultCluster -k fileReservedTime -v 1"},
 	} {
 		for _, line := range lines {
-			c := testcluster.Start(t, testcluster.Config{})
+			c := testcluster.Start(t, unguarded())
 			must(t, c, "", "topic", "create", "T", "-q", "2", "--order")
 			must(t, c, "", "produce", "T", "a", "--queue", "broker-a:1")
 			if got := run(t, c, "", strings.Fields(line)...); got.code != exitOK || !strings.Contains(got.err, want) || strings.Contains(got.out, want) {
@@ -32,4 +33,12 @@ func TestCommandsAndMqadminWarnAlike(t *testing.T) {
 			}
 		}
 	}
+}
+
+// unguarded returns a cluster whose brokers accept every change, as Java's do. So only the tools prevent a loss.
+func unguarded() testcluster.Config {
+	return testcluster.Config{Broker: func(c *broker.Config) {
+		c.Loss.Refuse = false
+		c.Store.Retention.UnreadReserved = 0
+	}}
 }

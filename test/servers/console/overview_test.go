@@ -124,6 +124,7 @@ func TestDiskLevelsAreThoseOfTheBroker(t *testing.T) {
 	reported := func(expired, clean int32) map[string]string {
 		r := startWith(t, options{broker: func(c *broker.Config) {
 			c.Store.Retention.MaxUsedPercent, c.Store.Retention.CleanPercent = expired, clean
+			c.Store.Retention.HoldUnread = false // Otherwise cleaning keeps room, and a full disk is no error.
 		}})
 		nodes, err := clusteradmin.ExtendedNodeInfos(t.Context(), r.console.Admin, admin.Target{})
 		if err != nil || len(nodes) != 1 {

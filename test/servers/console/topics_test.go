@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/display"
 	"github.com/goddard-mq/goddard/internal/console/ops/accessops"
@@ -106,12 +107,12 @@ func TestSentMessagesAreInTheAuditLog(t *testing.T) {
 
 func TestFilterFaults(t *testing.T) {
 	t.Parallel()
-	r := start(t)
+	r := startWith(t, options{broker: func(c *broker.Config) { c.Filter.Properties = false }})
 	r.must("POST", "/topics", map[string]any{"name": "orders", "queues": 1}, nil)
 	if status, text := r.call("GET", "/topics/orders/tail?sql="+url.QueryEscape("price >"), nil, nil); status != http.StatusBadRequest {
 		t.Errorf("an SQL filter that is not complete: %d %s", status, text)
 	}
-	// The stream ends with the fault. The setting is off by default.
+	// The stream ends with the fault.
 	if _, text := r.call("GET", "/topics/orders/tail?sql="+url.QueryEscape("price > 3"), nil, nil); !strings.Contains(text, "enablePropertyFilter=true") {
 		t.Errorf("an SQL filter that brokers refuse: %s", text)
 	}

@@ -97,6 +97,7 @@ func TestTransactions(t *testing.T) {
 	t.Parallel()
 	r := startWith(t, options{broker: func(c *broker.Config) {
 		c.Transactions.CheckMax, c.Transactions.CheckInterval, c.Transactions.Timeout = 1_000_000, 100*time.Millisecond, time.Second
+		c.Loss.Refuse = false
 	}})
 	r.must("POST", "/topics", map[string]any{"name": "payments", "queues": 1}, nil)
 	answer := make(chan struct{})

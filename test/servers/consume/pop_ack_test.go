@@ -336,6 +336,7 @@ func TestAcksAndLeasesSurviveARestart(t *testing.T) {
 func TestRefusedPopsTakeNothing(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		c := startConsumer(t, "kept", nil)
+		c.call(&remoting.Command{Code: protocol.UpdateBrokerConfig, Body: []byte("enablePropertyFilter=false")})
 		for situation, row := range map[string]struct {
 			spoil func(*protocol.PopHeader)
 			code  int32

@@ -18,7 +18,7 @@ import (
 // rollOut runs a test in which queues wait for members with other filters, for up to 90 s.
 func rollOut(t *testing.T, test func(r *release), attributes ...string) {
 	run(t, func(r *release) {
-		r.ask(protocol.UpdateBrokerConfig, nil, []byte("filterRolloutTimeout=90000\nenablePropertyFilter=true")...)
+		r.ask(protocol.UpdateBrokerConfig, nil, []byte("filterRolloutTimeout=90000")...)
 		test(r)
 	}, attributes...)
 }
@@ -75,6 +75,7 @@ func TestQueueWaitsAtTheMessageOfAnotherMember(t *testing.T) {
 
 func TestWithoutTheSettingAQueueDoesNotWait(t *testing.T) {
 	run(t, func(r *release) {
+		r.ask(protocol.UpdateBrokerConfig, nil, []byte("filterRolloutTimeout=0")...)
 		old := r.member(base, "old").subscribe("p")
 		r.member(base, "wider").subscribe("*")
 		r.sendsTagged("r1 p1")

@@ -286,11 +286,6 @@ var cases = []tableCase{{
 }, {
 	table: "closed queues", stateless: "they are an attribute of their topic",
 }, {
-	table: "set of defaults", unlisted: "it is one of the settings of the data, and selects the defaults of others", alone: true,
-	change: func(s *subject) { s.ask(protocol.UpdateBrokerConfig, nil, []byte("defaultSettings=safe")...) },
-	kept:   shows("true", func(s *subject) string { return s.mentions("memberExpirySeconds=86400", protocol.GetBrokerConfig, nil) }),
-	except: map[trait]string{deletes: "a setting belongs to no topic or group"},
-}, {
 	table: "offsets in new queues", stateless: "they are ordinary consumer offsets",
 }, {
 	table:  "marks of lost tails",

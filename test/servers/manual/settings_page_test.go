@@ -8,12 +8,12 @@ package manual_test
 import (
 	"cmp"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/node"
 )
 
@@ -55,9 +55,6 @@ func TestSettingsPage(t *testing.T) {
 			} else if config.OfData(e.Key) {
 				key += "†"
 			}
-			if safe, found := safedefaults.Value(e.Key); found {
-				e.Default += "; [safe](../rocketmq/defaults.md): " + safe
-			}
 			rows[e.Change] += fmt.Sprintf("| %s | %s | %s | %s |\n", key, e.Default, terse.Replace(e.Values), e.Effect)
 		}
 		fmt.Fprintf(&page, "## %s\n\n", role.name)
@@ -72,4 +69,18 @@ func TestSettingsPage(t *testing.T) {
 		}
 	}
 	checkPage(t, "../../../docs/reference/configuration.md", strings.TrimSuffix(page.String(), "\n"))
+}
+
+func TestManualHasRocketMQsValuesAsOneBlock(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../../../docs/rocketmq/defaults.md")
+	if block := "```properties\n" + config.FormatProperties(config.RocketMQValues) + "```"; !strings.Contains(string(page), block) {
+		t.Errorf("the page lacks this block (%v):\n%s", err, block)
+	}
+	cfg := node.Defaults(false, true)
+	for _, kv := range config.RocketMQValues {
+		if value, known := config.Get(cfg.Broker, kv.Key); !known || value == kv.Value {
+			t.Errorf("%s has the default %q, want one that differs from RocketMQ's value", kv.Key, value)
+		}
+	}
 }

@@ -11,11 +11,14 @@ import (
 	"time"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+
+	"github.com/goddard-mq/goddard/internal/broker"
 )
 
 func TestRefusalsOfBrokersHaveCodeAndRemedy(t *testing.T) {
 	t.Parallel()
-	bothWays(t, options{}, func(t *testing.T, r *rig) {
+	turnOff := func(c *broker.Config) { c.Timer.Recall, c.Filter.Properties = false, false }
+	bothWays(t, options{broker: turnOff}, func(t *testing.T, r *rig) {
 		r.topic("T", 1, "")
 		c := r.connect()
 		refused := func(resp response, code pb.Code, remedy string) {

@@ -6,43 +6,23 @@
 package cluster
 
 import (
-	"math/rand/v2"
-
-	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
-	"github.com/goddard-mq/goddard/internal/config/safedefaults"
+	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/node"
 )
 
-// A run has one of the two sets of defaults from its beginning. Every broker must have that set at the end, also after
-// a restore or a promotion.
-var _ = register(
-	feature{
-		name: "safe-defaults", share: 0.75, anywhere: true,
-		configure: func(s *server, c *node.Config) {
-			if s.w.isSafe() {
-				c.NewDefaults = safedefaults.Safe
-			}
-		},
-		start: func(w *world, _ *rand.Rand) {
-			if w.isSafe() {
-				w.establish(safedefaults.Marker, safedefaults.Safe, w.settingValues(safedefaults.Marker))
-			}
-		},
-	},
-	feature{name: "change-defaults", share: 0.15, operation: changeDefaults},
-)
+var _ = register(feature{name: "rocketmq-values", share: 0.25, configure: useRocketMQValues})
 
-// isSafe reports whether the run has the safe defaults throughout. Data of an earlier release begins without them.
-func (p *plan) isSafe() bool { return p.has("safe-defaults") && !p.has("upgrade") }
-
-// changeDefaults is 'goddard cluster defaults adopt' or 'revert', in a run that began with RocketMQ's defaults.
-func changeDefaults(w *world, rng *rand.Rand) {
-	if w.isSafe() || w.has("upgrade") {
-		return
+// useRocketMQValues gives a server RocketMQ's values, except for the settings that other features need.
+func useRocketMQValues(s *server, c *node.Config) {
+	for _, kv := range config.RocketMQValues {
+		if _, needed := s.w.settings[kv.Key]; needed {
+			continue
+		}
+		if _, err := config.Set(c.Broker, kv.Key, kv.Value); err != nil {
+			s.w.failf("%v", err)
+		}
 	}
-	set := pick(rng, []string{safedefaults.Safe, safedefaults.Safe, safedefaults.RocketMQ})
-	w.set(safedefaults.Marker, set, w.heeding("one by one", func() error {
-		return errOf(clusteradmin.ChangeDefaults(admin.Force(w.ctx, true), w.admin(), everywhere, set))
-	}), w.settingValues(safedefaults.Marker))
 }
+
+// isSafe reports whether forced cleaning keeps the messages that groups need.
+func (p *plan) isSafe() bool { return !p.has("rocketmq-values") }

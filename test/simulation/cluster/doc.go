@@ -84,7 +84,7 @@
 //
 // If you add a check, allow for two things that the brokers do by themselves:
 //   - They create a missing topic or consumer group when a client uses it.
-//   - They may remove unexpired messages when a disk is full. With the safe defaults, they keep those that a group needs.
+//   - They may remove unexpired messages when a disk is full. By default, they keep those that a group needs.
 //
 // Code that runs in the simulation must not hold a sync.Mutex while it waits for a timer, the disk or the network. If
 // another goroutine waits for that mutex, the simulated clock stops, and the test hangs. Use the locks of package vsync

@@ -34,7 +34,7 @@ type model struct {
 	expiredBefore  time.Time // retention may have removed older messages
 	cleanedAt      time.Time // of the last forced cleaning that was allowed
 	firstCleanedAt time.Time // of the first one
-	safe           bool      // the cluster has the safe defaults throughout
+	safe           bool      // the cluster has holdUnreadMessages
 	shortLog       bool      // the log is so short that consumed messages may be gone
 	removedAt      time.Time // when a broker has last removed a log file
 	notices        []string  // that the last command has given
@@ -302,7 +302,7 @@ func (o *model) lacksLocked(g *group, m *message) bool {
 	return !o.allowsLocked(why, m)
 }
 
-// holdsLocked reports whether forced cleaning had to keep all messages that a group lacks. That needs the safe defaults,
+// holdsLocked reports whether forced cleaning had to keep all messages that a group lacks. That needs holdUnreadMessages,
 // and stored progress from before the first cleaning. After a reset, the group may lack messages that it had read.
 func (o *model) holdsLocked(g *group) bool {
 	const commitTime = 10 * time.Second // within which a consumer stores its progress

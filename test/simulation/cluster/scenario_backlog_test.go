@@ -26,7 +26,7 @@ func TestBacklogStopsOnlyItsTopic(t *testing.T) {
 		{what: "the master has a larger disk", shape: "one-group", largeMaster: true},
 	} {
 		t.Run(c.what, func(t *testing.T) {
-			scenarioWith(t, c.shape+",safe-defaults", settings, func(w *world) {
+			scenarioWith(t, c.shape, settings, func(w *world) {
 				for _, s := range w.servers() {
 					if !c.largeMaster || s != w.serverIn("master") {
 						s.Disk.SetCapacity(diskBytes)

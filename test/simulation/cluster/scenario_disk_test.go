@@ -170,7 +170,7 @@ func TestFullFollowersFreeTheirDisks(t *testing.T) {
 // All disks fill up while a group is down. Its backlog moves, outlasts a restart or a failover, and stops no sends.
 func TestBacklogOutlivesTheLogOnFullDisks(t *testing.T) {
 	for _, shape := range []string{"single", "one-group"} {
-		scenario(t, shape+",safe-defaults", func(w *world) {
+		scenario(t, shape, func(w *world) {
 			orders, filler := w.createTopic(topic{name: "orders"}), w.createTopic(topic{name: "filler"})
 			g := w.createGroup("billing", orders)
 			plan, err := groupadmin.PlanReset(w.ctx, w.admin(), everywhere, g.name, orders.name, nil, groupadmin.Position{})

@@ -15,7 +15,7 @@ import (
 
 // The master's disk has plenty of room, and nothing is unread. It removes its old files only once both followers are full.
 func TestMasterRemovesFilesForFullFollowers(t *testing.T) {
-	scenario(t, "one-group,safe-defaults", func(w *world) {
+	scenario(t, "one-group", func(w *world) {
 		filler := w.createTopic(topic{name: "filler"})
 		p, err := client.NewProducer(w.clientOptions())
 		w.must(err)

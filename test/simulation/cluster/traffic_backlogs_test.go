@@ -26,13 +26,13 @@ var besideBacklogs = []string{
 // Busy traffic turns the log over several times, so all backlogs move to segments. No wanted message may be missing.
 var _ = register(
 	feature{
-		name: "backlogs", share: 0.12, needs: []string{"safe-defaults"}, only: besideBacklogs,
+		name: "backlogs", share: 0.12, only: besideBacklogs,
 		settings: map[string]string{"fileReservedBytes": "1500000", "cleanResourceInterval": "1000"},
 		start:    movingBacklogs,
 		check:    checkSegments,
 	},
 	feature{
-		name: "backlogs-small-disk", share: 0.08, needs: []string{"safe-defaults"},
+		name: "backlogs-small-disk", share: 0.08,
 		only:     []string{"kill", "restart", "power-loss", "crash-point", "cut", "elect", "lost-disk"},
 		settings: map[string]string{"cleanResourceInterval": "1000"},
 		start: func(w *world, rng *rand.Rand) {

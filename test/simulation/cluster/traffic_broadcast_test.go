@@ -28,7 +28,7 @@ var _ = register(feature{
 var (
 	ruleDeparted = newFeatureRule("departed member", "develop/broadcasting.md",
 		"`goddard topic shrink` and `goddard broker drain` do not wait for a departed member. "+
-			"Remove queues while all members run. Retention waits for it only with the safe defaults.")
+			"Remove queues while all members run. Retention does wait for it.")
 	ruleEarlyRestart = newFeatureRule("restart of a present member", "develop/broadcasting.md",
 		"A client that restarts before its old member has departed begins as a new member.")
 )

@@ -21,7 +21,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/table/namespacelimit"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -45,9 +44,7 @@ const (
 // SharedSettings serves protocol.GetSharedSettings.
 func (h *DefinitionHandler) SharedSettings(*remoting.Exchange) (*remoting.Command, error) {
 	list, err := h.Sharing.Settings.List()
-	// The set of defaults belongs to the data, and an export must not change it in the cluster to which it is applied.
-	delete(list.Cluster, safedefaults.Marker)
-	delete(list.Own, safedefaults.Marker)
+	delete(list.Cluster, config.DefaultsKey) // The metadata may have it, but it is no choice.
 	return handler.JSON(list), err
 }
 

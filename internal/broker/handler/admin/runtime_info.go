@@ -15,7 +15,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -31,7 +30,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/budget/usage"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -56,8 +54,6 @@ type RuntimeHandler struct {
 	Version string // of Goddard
 	Access  string // see protocol.AccessControlKey
 
-	// RetentionChosen reports whether the operator has set fileReservedTime.
-	RetentionChosen func() bool
 	// Refused is hold.Service.Refused.
 	Refused func() map[string]int64
 	// Incomplete returns retain.Status.IncompleteQueues.
@@ -115,10 +111,6 @@ func (h *RuntimeHandler) Serve(x *remoting.Exchange) (*remoting.Command, error) 
 		t.number(protocol.FormatKey, dataformat.Current)
 		t.number(protocol.StoredFormatKey, int64(h.Format.Directory()))
 		t.number(protocol.FinishedFormatKey, int64(h.Format.Finished()))
-		t.text(safedefaults.Marker, cfg.Defaults)
-		t.text(safedefaults.ExposedKey, safedefaults.ExposureOf(cfg, builtInConfig()).String())
-		retention := &cfg.Store.Retention
-		t.text(safedefaults.LimitsKey, safedefaults.LimitsOf(h.RetentionChosen(), retention.Reserved, retention.ReservedBytes).String())
 		if err := h.Store.SendRefusal(); err != nil && h.Role.Leads() {
 			all := func(*protocol.LogHold) bool { return true } // This request needs the right to see the whole cluster.
 			t.text(protocol.SendRefusalKey, protocol.NameHolds(refusalText(err), err, all))
@@ -182,8 +174,6 @@ func refusalText(err error) string {
 	}
 	return err.Error()
 }
-
-var builtInConfig = sync.OnceValue(func() *brokerconfig.Config { return new(brokerconfig.DefaultConfig()) })
 
 // appendTimes adds a finer histogram than RocketMQ's putMessageDistributeTime.
 func (h *RuntimeHandler) appendTimes(t table) {

@@ -25,7 +25,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/state/inventory"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/lossguard"
 	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/vsync"
@@ -71,15 +70,6 @@ var clusterSettings = []string{
 	"allAckInSyncStateSet", "inSyncReplicas", "minInSyncReplicas", "slaveTimeout", "haMaxGapNotInSync", "flushDiskType", // what an acknowledged message is safe from
 	"failUnconfirmedSends", "allowSendWithoutWait", // whether a message is acknowledged before it is safe
 	"haSendHeartbeatInterval", "haHousekeepingInterval", // wrong values disconnect the slaves
-}
-
-// needsClusterKey reports whether a value can only be set with the cluster key, if there is one. Leaving the safe defaults
-// needs it, because that weakens some of clusterSettings.
-func needsClusterKey(setting config.KV) bool {
-	if setting.Key == safedefaults.Marker {
-		return setting.Value != safedefaults.Safe
-	}
-	return slices.Contains(clusterSettings, setting.Key)
 }
 
 // promotedByHand is the warning for a slave that becomes the master without controllers and without a comparison.
@@ -168,7 +158,7 @@ func (h *SettingsHandler) check(x *remoting.Exchange, setting config.KV) error {
 	if err := CheckSetting(h.Config, key); err != nil {
 		return err
 	}
-	if err := h.CheckUpgrade(setting); err != nil || !needsClusterKey(setting) {
+	if err := h.CheckUpgrade(setting); err != nil || !slices.Contains(clusterSettings, key) {
 		return err
 	}
 	return h.Gate.Check(h.Gate.Caller(x), router.Internal.On(router.Cluster), "changing "+key)
@@ -316,9 +306,6 @@ func (h *SettingsHandler) setLocked(properties []config.Property, addr string) (
 		case h.Config.Pending(p.Key): // it may have come from the cluster just before
 			u.restart = append(u.restart, p.Key)
 		}
-	}
-	if slices.Contains(u.keys(), safedefaults.Marker) {
-		h.Inherited.FollowMarker()
 	}
 	h.Delay.Accept(&accepted)
 	return u

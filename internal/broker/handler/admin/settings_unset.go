@@ -12,7 +12,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/replica/metasync"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/lossguard"
 	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -85,7 +84,7 @@ func (h *SettingsHandler) checkUnset(x *remoting.Exchange, keys []string) error 
 			return protocol.Errorf(protocol.InvalidParameter, "brokers have no setting %.100q", key)
 		}
 		// A broker with namespaces gives the cluster that value again as soon as the cluster has none.
-		if !metasync.MayUnset(key) || key == namespace.Setting || key == safedefaults.Marker {
+		if !metasync.MayUnset(key) || key == namespace.Setting {
 			return protocol.Errorf(protocol.InvalidParameter,
 				"%s cannot be unset, because other servers depend on it: use 'goddard config set'", key)
 		}

@@ -15,8 +15,8 @@
 //   - An own setting is one that an operator has set on this broker, for example with a flag or in a file. The broker
 //     keeps this value even if the master has another one.
 //   - An inherited setting is one that no operator has set on this broker. The broker uses the value that it last
-//     copied from a master. If it has copied none, it uses the default.
-//   - A default is the value in the set of defaults that the broker uses. See defaults.go and package safedefaults.
+//     copied from a master. If it has copied none, it uses the default. It does not inherit the defaults of a Java
+//     master, see Settings.withOwnDefaults.
 //
 // The settings enableLmq and enableMultiDispatch are an exception. If one of them is on at the master, a replica
 // switches it on too, even against its own setting.

@@ -17,7 +17,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/cluster/migration"
 	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
@@ -33,7 +32,7 @@ type Deps[T any] struct {
 	FS       vfs.FS
 	Root     string // of the store
 	Config   *config.Live[T]
-	Defaults *T // has the built-in values
+	Defaults *T
 	// Chosen has the keys that an operator has set, possibly to their defaults. Other values than the default count as chosen, too.
 	Chosen []string
 	// Unset has the keys that an operator has unset while the broker did not run. Their saved values are not used.
@@ -42,8 +41,7 @@ type Deps[T any] struct {
 	Reopened bool
 	// Decides is set for a master without controllers. Its removed settings return to their defaults at once.
 	Decides bool
-	// Seed has values to inherit if none are saved: those that the source of a mirror had when its group was found, or
-	// the marker of a new store.
+	// Seed has values to inherit if none are saved: those that the source of a mirror had when its group was found.
 	Seed map[string]string
 
 	// The following functions are not called by Open.
@@ -58,24 +56,22 @@ type Deps[T any] struct {
 
 // content is that of the file.
 type content struct {
-	Values  map[string]string `json:"values"` // those that differ from their defaults
+	Values  map[string]string `json:"values"` // those that differ from their defaults, and the mark config.DefaultsKey
 	Own     []string          `json:"own,omitempty"`
 	Removed []string          `json:"removed,omitempty"`
 }
 
 // Settings has the settings of a broker that belong to its data.
 type Settings[T any] struct {
-	d       Deps[T]
-	keys    []string
-	builtIn map[string]string
-	master  atomic.Pointer[state.Master]        // nil until the tables were copied
-	left    atomic.Pointer[[]config.Difference] // after the last Adopt
-	changed chan struct{}                       // has an element after a change here, or at the master
-	reopen  chan string                         // has the key of an inherited setting that is read at the start only
+	d        Deps[T]
+	keys     []string
+	defaults map[string]string
+	master   atomic.Pointer[state.Master]        // nil until the tables were copied
+	left     atomic.Pointer[[]config.Difference] // after the last Adopt
+	changed  chan struct{}                       // has an element after a change here, or at the master
+	reopen   chan string                         // has the key of an inherited setting that is read at the start only
 
 	mu           vsync.Mutex
-	set          string            // the set of defaults in use, see package safedefaults
-	defaults     map[string]string // those of that set
 	values       map[string]string // as last seen in Config
 	own, removed map[string]bool
 	saved        string // content of the file
@@ -85,31 +81,18 @@ type Settings[T any] struct {
 // Open gives the settings that are not own their saved values. It is called before anything reads them.
 func Open[T any](d Deps[T]) *Settings[T] {
 	s := &Settings[T]{d: d, changed: make(chan struct{}, 1), reopen: make(chan string, 1), own: map[string]bool{}, removed: map[string]bool{}}
-	s.keys = slices.DeleteFunc(config.DataKeys(), func(key string) bool { return config.ScopeOf(key) == config.Layout })
-	for _, e := range safedefaults.Table {
-		if !config.OfData(e.Key) { // Its default follows the marker, but its value is neither saved nor inherited.
-			s.keys = append(s.keys, e.Key)
-		}
-	}
-	s.builtIn, s.values = s.valuesIn(d.Defaults), s.valuesIn(d.Config.Configured())
+	s.keys = slices.DeleteFunc(config.DataKeys(), func(key string) bool {
+		return config.ScopeOf(key) == config.Layout || key == config.DefaultsKey
+	})
+	s.defaults, s.values = s.valuesIn(d.Defaults), s.valuesIn(d.Config.Configured())
 	last := s.load()
-	s.openDefaults(last)
 	for key, value := range s.values {
-		if key == safedefaults.Marker {
-			continue
-		}
 		wasOwn, chosen, index := slices.Contains(last.Own, key), slices.Contains(d.Chosen, key), config.ScopeOf(key) == config.Index
 		inherited, found := last.Values[key]
-		given := value != s.builtIn[key]
-		if d.Reopened { // An own setting with a safe default may have its built-in value.
-			given = wasOwn && (given || (safedefaults.Has(key) && !slices.Contains(d.Unset, key)))
-		}
+		given := value != s.defaults[key] && (wasOwn || !d.Reopened)
 		if given || (chosen && !index) {
 			s.own[key] = true
 			continue
-		}
-		if safedefaults.Has(key) && value != s.defaults[key] {
-			s.setAtStart(key, s.defaults[key])
 		}
 		switch {
 		case wasOwn && (d.Decides || chosen): // removed, or an index that the operator has switched off
@@ -158,17 +141,16 @@ func (s *Settings[T]) load() (c content) {
 	switch {
 	case err == nil:
 		return c
-	case errors.Is(err, fs.ErrNotExist): // a broker with only defaults needs no file
-		s.saved = string(encode(content{Values: map[string]string{}}))
-	default:
+	case !errors.Is(err, fs.ErrNotExist):
 		s.d.Logger.Warn("the inherited settings are lost until this broker copies a master: check 'goddard config get'", "err", err)
 	}
-	return content{Values: s.d.Seed}
+	return content{Values: s.withOwnDefaults(s.d.Seed)}
 }
 
 func (s *Settings[T]) contentLocked() content {
 	c := content{Values: maps.Clone(s.values), Own: slices.Sorted(maps.Keys(s.own)), Removed: slices.Sorted(maps.Keys(s.removed))}
-	maps.DeleteFunc(c.Values, func(key, value string) bool { return value == s.defaults[key] || !config.OfData(key) })
+	maps.DeleteFunc(c.Values, func(key, value string) bool { return value == s.defaults[key] })
+	c.Values[config.DefaultsKey] = config.SafeDefaults
 	return c
 }
 
@@ -201,7 +183,6 @@ func (s *Settings[T]) update(change func()) {
 			delete(s.removed, key)
 		}
 	}
-	s.followMarkerLocked()
 	change()
 	s.saveLocked()
 }
@@ -239,11 +220,11 @@ func (s *Settings[T]) Adopt(master map[string]string) (err error) {
 		master = maps.Clone(master)
 		master[migration.CheckLimit] = migration.ChecksBeforeMove(checks)
 	}
+	master = s.withOwnDefaults(master)
 	mirrors := s.d.Mirrors()
 	s.update(func() {
-		offered := s.adoptMarkerLocked(master)
 		for _, key := range s.keys {
-			value, take := s.inheritedLocked(key, offered, mirrors)
+			value, take := s.inheritedLocked(key, master, mirrors)
 			changed := take && value != s.values[key] && s.setLocked(key, value, "inherited from the master")
 			if (changed || take && config.ScopeOf(key) == config.Index) && s.d.Config.Pending(key) {
 				err = ErrReopen
@@ -269,7 +250,7 @@ func (s *Settings[T]) inheritedLocked(key string, master map[string]string, mirr
 		// The setting is enableLmq or enableMultiDispatch. If it is on at the master, switch it on even against this
 		// broker's own setting. The broker needs it to build its queues from the copied log.
 		return value, value == "true"
-	case !found || s.own[key] || !config.OfData(key):
+	case !found || s.own[key]:
 		return "", false
 	case slices.Contains(config.StorageLimits, key) && !mirrors && !config.Covers(key, value, s.defaults[key]) && !config.Covers(key, value, s.values[key]):
 		// The master has a low storage limit, which makes a broker delete old messages. The operator who has set it may
@@ -286,7 +267,7 @@ func (s *Settings[T]) inheritedLocked(key string, master map[string]string, mirr
 
 // Changed is called after settings of the broker have changed. It does not block.
 func (s *Settings[T]) Changed(keys []string) {
-	if slices.ContainsFunc(keys, config.OfData) || slices.ContainsFunc(keys, safedefaults.Has) {
+	if slices.ContainsFunc(keys, config.OfData) {
 		background.Notify(s.changed)
 	}
 }
@@ -298,6 +279,20 @@ func (s *Settings[T]) Chosen(key string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.own[key] || value != s.defaults[key]
+}
+
+// Claim is called when an operator gives a setting the value that it has already. A retention time then becomes a
+// promise to delete, see Chosen. Claim reports whether the setting has become an own one for this reason.
+func (s *Settings[T]) Claim(key string) (claimed bool) {
+	if key != "fileReservedTime" {
+		return false
+	}
+	s.update(func() {
+		claimed = !s.own[key]
+		s.own[key] = true
+		delete(s.removed, key)
+	})
+	return claimed
 }
 
 // Disown is called after an operator has unset settings. Those that have their defaults now are inherited again,

@@ -22,11 +22,12 @@ type testConfig struct {
 	Hours  int    `rmq:"fileReservedTime,min=0"`
 	Checks int    `rmq:"transactionCheckMax"`
 	LMQ    bool   `rmq:"enableLmq,restart,fixed"`
+	Hold   bool   `rmq:"holdUnreadMessages"`
 	Port   int    `rmq:"listenPort"`
 	Set    string `rmq:"defaultSettings"`
 }
 
-var testDefaults = testConfig{Levels: "1s", Hours: 72, Checks: 15, Set: "rocketmq"}
+var testDefaults = testConfig{Levels: "1s", Hours: 72, Checks: 15, Set: "safe", Hold: true}
 
 type broker struct {
 	*Settings[testConfig]

@@ -14,7 +14,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -43,9 +42,7 @@ func (s *Settings[T]) Component() state.Component {
 		},
 		Follow: s.follow, Run: s.lead, Compare: s.compare, Lacks: s.lacks, LackKind: protocol.LackSettings,
 		Backup: func(to *state.Backup) {
-			if values := s.current().Values; len(values) > 0 { // a restored broker has no own ones yet
-				to.Files[fileName] = encode(content{Values: values})
-			}
+			to.Files[fileName] = encode(content{Values: s.current().Values}) // A restored broker has no own ones yet.
 		},
 	}
 }
@@ -56,9 +53,11 @@ func (s *Settings[T]) AddOrigins(req, resp *remoting.Command) {
 		c := s.current()
 		resp.Fields.Add(protocol.OwnSettingsField, strings.Join(c.Own, " "))
 		resp.Fields.Add(protocol.RemovedSettingsField, strings.Join(c.Removed, " "))
-		inherited, safe := s.origins(c)
+		inherited := slices.DeleteFunc(slices.Clone(s.keys), func(key string) bool {
+			_, differs := c.Values[key]
+			return !differs || slices.Contains(c.Own, key)
+		})
 		resp.Fields.Add(protocol.InheritedSettingsField, strings.Join(inherited, " "))
-		resp.Fields.Add(protocol.SafeSettingsField, strings.Join(safe, " "))
 	}
 }
 
@@ -153,7 +152,7 @@ func (s *Settings[T]) lead(ctx context.Context) error {
 // inheritedKeys returns the keys of the inherited values that may return to their defaults.
 func inheritedKeys(c content) (keys []string) {
 	for key := range c.Values {
-		if !slices.Contains(c.Own, key) && config.ScopeOf(key) != config.Index && key != safedefaults.Marker {
+		if !slices.Contains(c.Own, key) && config.ScopeOf(key) != config.Index && key != config.DefaultsKey {
 			keys = append(keys, key)
 		}
 	}

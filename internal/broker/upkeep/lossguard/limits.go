@@ -14,7 +14,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/lite"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/retain"
-	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -72,14 +71,14 @@ func (l Limits) holdsLess(old Limits) bool {
 
 // settingsOf lists the settings that can lower each limit.
 var settingsOf = map[protocol.Limit][]string{
-	protocol.LimitTime: {"fileReservedTime", "unreadReservedTime", safedefaults.Marker},
+	protocol.LimitTime: {"fileReservedTime", "unreadReservedTime"},
 	protocol.LimitSize: {"fileReservedBytes"},
 	protocol.LimitDisk: {
 		"diskMaxUsedSpaceRatio", "diskSpaceCleanForciblyRatio", "diskSpaceWarningLevelRatio",
-		"cleanFileForciblyEnable", "holdUnreadMessages", safedefaults.Marker,
+		"cleanFileForciblyEnable", "holdUnreadMessages",
 	},
 	protocol.LimitTransactions: {"transactionTimeOut", "transactionCheckInterval", "transactionCheckMax"},
-	protocol.LimitMembers:      {"memberExpirySeconds", safedefaults.Marker},
+	protocol.LimitMembers:      {"memberExpirySeconds"},
 	protocol.LimitBroadcast:    {"broadcastOffsetExpireSecond", "broadcastOffsetExpireMaxSecond"},
 }
 

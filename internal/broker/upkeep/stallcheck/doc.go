@@ -3,7 +3,7 @@
 
 // Package stallcheck finds the consumer groups that a change of settings would let stop sends or deliveries.
 //
-// Two of the safe defaults prefer waiting to a loss, and each can surprise a cluster that has long run without them:
+// Two defaults prefer waiting to a loss, and each can surprise a cluster that has long run without them:
 //   - With holdUnreadMessages, the backlog of a forgotten group can make a full disk refuse sends.
 //   - With filterRolloutTimeout, the queues of a group wait while its members have different filters.
 //

@@ -17,7 +17,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/budget/usage"
 	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/config/safedefaults"
 	"github.com/goddard-mq/goddard/internal/console/account"
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/apierror"
@@ -262,10 +261,6 @@ func ShowBroker(ctx context.Context, c *api.Call, in *brokerQuery) (*BrokerPage,
 		if e, found := known[key]; found {
 			row.Default, row.Effect, row.Values, row.Change = e.Default, e.Effect, e.Values, string(e.Change)
 			row.Changed = e.Changed(row.Value)
-			if safe, found := safedefaults.Value(key); found && all[i].Values[safedefaults.Marker] == safedefaults.Safe {
-				row.Default = safe
-				row.Changed = row.Value != safe
-			}
 		}
 		for _, other := range all {
 			if value, found := other.Values[key]; found && value != row.Value && !slices.Contains(ownSettings, key) {

@@ -47,8 +47,6 @@ type OverviewPage struct {
 	Range       string              `json:"range" doc:"length of the period that the charts cover"`
 	Charts      []display.Chart     `json:"charts" doc:"charts of the cluster's message rates, lag, time to store a message, and disk usage"`
 
-	Risks []string `json:"risksOfDefaults" doc:"what the cluster is exposed to because brokers lack the safe defaults; empty if all have them"`
-
 	Mirror *clusteradmin.MirrorReport `json:"mirror,omitempty" doc:"state of the mirroring; present only while this cluster copies another cluster"`
 }
 
@@ -60,7 +58,6 @@ func Overview(_ context.Context, c *api.Call, in *api.ChartQuery) (*OverviewPage
 	s := c.Snap
 	p := &OverviewPage{Cluster: s.Cluster, At: s.At, Problems: Problems(c), Range: part.Name, Brokers: brokerRows(c), Behind: []groupops.GroupRow{}, Busiest: []topicops.TopicRow{}}
 	p.GroupsAt = s.GroupsAt
-	p.Risks = risksOfDefaults(c)
 	p.Outage, p.Mirror = s.Outage != nil, s.Mirror
 	p.Absent, p.Unknown = append([]string{}, s.Absent(c.Admin.Silent)...), true
 	for _, b := range p.Brokers {
