@@ -207,7 +207,7 @@ func TestBackupIsIncompleteWhileLostMessagesAreWanted(t *testing.T) {
 		r.scrubOnce()
 		r.untilLogged("messages in segments are lost")
 		m, _ := b.create()
-		if lost := m.Groups[0].Lost; len(lost) != 1 || !strings.Contains(lost[0], "5 messages of topic "+q.topic) {
+		if lost := m.Groups[0].Lost; len(lost) != 1 || !strings.Contains(lost[0], "1 messages of topic "+q.topic) {
 			t.Errorf("the backup lacks %q", lost)
 		}
 		r.commit(q.topic, q.group, 0, 10)

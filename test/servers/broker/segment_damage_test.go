@@ -126,6 +126,11 @@ func (r *running) segmentPaths() []string {
 type segmentDamage func(content []byte, x *segmentfile.Index, body string) []byte
 
 func flipInMessage(content []byte, _ *segmentfile.Index, body string) []byte {
+	content[bytes.Index(content, []byte(body))] ^= 0xFF
+	return content
+}
+
+func flipOneBit(content []byte, _ *segmentfile.Index, body string) []byte {
 	content[bytes.Index(content, []byte(body))] ^= 1
 	return content
 }
@@ -209,7 +214,7 @@ func startMovingPair(t *testing.T) (master, follower *running, q *unreadQueue) {
 
 func TestScrubbingRepairsSegments(t *testing.T) {
 	t.Parallel()
-	for part, damage := range map[string]segmentDamage{"a message": flipInMessage, "a bucket": flipInBucket, "the index": flipInIndex} {
+	for part, damage := range map[string]segmentDamage{"a message": flipInMessage, "a bit": flipOneBit, "a bucket": flipInBucket, "the index": flipInIndex} {
 		virtual.Run(t, part, func(t *testing.T) {
 			master, follower, q := startMovingPair(t)
 			for _, r := range []*running{follower, master} {
@@ -238,6 +243,20 @@ func TestScrubbingReportsLostMessagesOfASegment(t *testing.T) {
 			t.Errorf("the pass ends with %+v", status)
 		}
 		other.isWhole(r)
+		if got, want := q.readFrom(r, 0), slices.Delete(q.bodies, 7, 8); !slices.Equal(got, want) {
+			t.Errorf("%d messages are left, want all but the damaged one", len(got))
+		}
+	})
+}
+
+func TestSingleServerLosesNothingToOneBit(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r := start(t, eightFiles)
+		q, _ := r.movedQueues()
+		path := r.damageSegment(q.bodies[7], flipOneBit)
+		q.isWhole(r)
+		r.until("the segment is rewritten", func() bool { return !slices.Contains(r.segmentPaths(), path) })
+		q.isWhole(r)
 	})
 }
 
@@ -348,8 +367,8 @@ func TestLiteTopicsInSegmentsAreVerifiedAndSalvaged(t *testing.T) {
 	})
 }
 
-// The replica cannot continue its log, so it deletes its segments while it opens.
-func TestReplicaThatWasAwayFetchesItsSegmentsAgain(t *testing.T) {
+// The replica cannot continue its log. Of three backlogs, one has moved before it left, one after, and one is consumed.
+func TestReplicaThatWasAwayKeepsTheSegmentsThatAreStillWanted(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		g := startReplicas(t, 2, eightFiles)
 		for _, r := range g.replicas {
@@ -357,8 +376,13 @@ func TestReplicaThatWasAwayFetchesItsSegmentsAgain(t *testing.T) {
 		}
 		master, away := g.replicas[0], g.replicas[1]
 		q, _ := master.movedQueues(&away.running)
+		wanted := away.segmentPaths()
+		consumed := master.newUnreadQueue(5, 100)
+		master.outliveLog(&away.running)
 		away.stop()
 		g.accepts(master, "the in-sync set has shrunk")
+		master.commit(consumed.topic, consumed.group, 0, 5)
+		later := master.newUnreadQueue(5, 100)
 		master.outliveLog()
 		away = startReplica(t, g.testController, away.cfg)
 		master.until("the replica is back in the in-sync set", func() bool { return len(g.members()) == 2 })
@@ -367,6 +391,10 @@ func TestReplicaThatWasAwayFetchesItsSegmentsAgain(t *testing.T) {
 		if status := away.Probe().Tier.Segments.Status(); status.FetchedBytes == 0 || status.DamagedBlocks+status.IncompleteQueues > 0 {
 			t.Errorf("the segments of the replica are %+v", status)
 		}
+		if paths := away.segmentPaths(); len(paths) != len(wanted)+1 || !slices.Equal(paths[:len(wanted)], wanted) {
+			t.Errorf("the replica has the segments %q, want %q and a new one", paths, wanted)
+		}
+		later.isWhole(&away.running)
 		q.isWhole(&away.running)
 	})
 }

@@ -252,9 +252,7 @@ func (f *failover) saveReopening(e *ReopenError) error {
 	}
 	// The disk is too full to write config/replica.json, so make room by deleting this broker's log. The log was going
 	// to be deleted anyway: it cannot be continued, because the master has already removed the messages that come next.
-	//
-	// With an empty suffix, SetAside deletes the files instead of renaming them.
-	if err := store.SetAside(f.d.FS, &f.d.Files, ""); err != nil {
+	if err := store.RemoveLog(f.d.FS, &f.d.Files); err != nil {
 		return err
 	}
 	return f.identity.Save(change)

@@ -175,13 +175,17 @@ func lacksChange(err error) error {
 // called before the store is opened.
 //
 // It normally renames the old files, because they may hold the only copy of their messages. It deletes them if the
-// broker has only fallen behind (see ReopenError.tooFarBehind).
+// broker has only fallen behind (see ReopenError.tooFarBehind), and then keeps the segments.
 func (f *failover) setAside() error {
 	d, suffix := &f.d, ""
-	if !f.identity.Old {
+	var err error
+	if f.identity.Old {
+		err = store.RemoveLog(d.FS, &d.Files)
+	} else {
 		suffix = ".replaced-" + time.Now().Format("20060102-150405")
+		err = store.SetAside(d.FS, &d.Files, suffix)
 	}
-	if err := store.SetAside(d.FS, &d.Files, suffix); err != nil {
+	if err != nil {
 		return err
 	}
 	epochs := filepath.Join(d.Files.Root, epochFileName)

@@ -62,6 +62,7 @@ type catalog struct {
 	decided atomic.Int64
 	version atomic.Int64 // counts the changes of the ranges
 	usage   atomic.Pointer[usage]
+	copied  atomic.Bool // is true once a master has sent its catalog
 
 	mu      sync.RWMutex
 	byTopic map[string][]Range // each sorted by queue

@@ -31,7 +31,7 @@ const (
 // fault is a damaged part of a segment.
 type fault struct {
 	segment *segment
-	block   *block // is nil for a bucket or the index
+	block   *block // is nil if no message is missing
 }
 
 // Check reads all segments for scrubbing, and waits for the repair of what is damaged.
@@ -88,9 +88,12 @@ func (s *Segments) checkPart(g *segment, from, to int64) (faults []fault, err er
 		if !inPart(b.at) {
 			continue
 		}
-		if _, readErr := s.records(b); errors.Is(readErr, errChanged) { // That has taken the block out of use.
+		switch _, mended, readErr := s.readBlock(b); {
+		case mended:
+			faults = append(faults, fault{segment: g})
+		case errors.Is(readErr, errChanged): // That has taken the block out of use.
 			faults = append(faults, fault{g, b})
-		} else {
+		default:
 			note(readErr)
 		}
 	}

@@ -43,7 +43,8 @@ const (
 
 // holes has the ranges with a hole. It is safe for concurrent use.
 type holes struct {
-	wake chan struct{} // has an element if there may be work
+	wake      chan struct{} // has an element if there may be work
+	leftovers leftovers
 
 	mu     sync.Mutex
 	ranges map[store.QueueName]Range
@@ -169,6 +170,7 @@ func (s *Segments) fillHoles(ctx context.Context) error {
 		f := &fetcher{s: s, began: began}
 		err := f.fetchAll(ctx)
 		s.checkKnownHoles()
+		s.dropLeftovers()
 		switch {
 		case err == nil:
 			fault.Resolved(s.d.Logger, "the missing messages of segments are fetched")
@@ -238,7 +240,8 @@ func (f *fetcher) fetch(ctx context.Context, r Range, hole span) (fetchErr, writ
 			if !f.s.leads.Load() || ctx.Err() != nil || (f.silent != nil && waited < lostAfter) {
 				return err, nil
 			}
-			f.s.reportLoss(r, span{hole.from, next})
+			records = f.s.holes.leftovers.of(o, span{hole.from, next})
+			f.s.reportLoss(r, gapsIn(r.Topic, records, span{hole.from, next}))
 		}
 		next = min(next, hole.to)
 		if err := f.w.add(o, span{hole.from, next}, records); err != nil {
@@ -251,14 +254,22 @@ func (f *fetcher) fetch(ctx context.Context, r Range, hole span) (fetchErr, writ
 
 // reportLoss reports the offsets of a range that the master gives up. It leaves out those that an attempt has reported
 // whose segment could not be written.
-func (s *Segments) reportLoss(r Range, gone span) {
-	if !s.holes.noteLoss(r.ID, gone) {
+func (s *Segments) reportLoss(r Range, gaps []span) {
+	var parts []lost.Part
+	var messages int64
+	for _, gap := range gaps {
+		if s.holes.noteLoss(r.ID, gap) {
+			removal := store.Removal{Topic: r.Topic, QueueID: r.Queue, From: gap.from, To: gap.to}
+			parts = append(parts, lost.Part{Removal: removal, Whole: r.Whole})
+			messages += gap.to - gap.from
+		}
+	}
+	if len(parts) == 0 {
 		return
 	}
 	s.d.Logger.Error("messages in segments are lost, because no broker of the group has them; consumers skip them",
-		"topic", r.Topic, "queue", r.Queue, "first", gone.from, "messages", gone.to-gone.from, events.Deletion.Attr())
-	removal := store.Removal{Topic: r.Topic, QueueID: r.Queue, From: gone.from, To: gone.to}
-	s.d.Lost.Record(protocol.LostByDamage, lost.Part{Removal: removal, Whole: r.Whole})
+		"topic", r.Topic, "queue", r.Queue, "first", parts[0].From, "messages", messages, events.Deletion.Attr())
+	s.d.Lost.Record(protocol.LostByDamage, parts...)
 }
 
 var errNobodyHas = errors.New("no other broker has the messages")

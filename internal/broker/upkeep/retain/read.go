@@ -10,7 +10,6 @@ import (
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/tier"
-	"github.com/goddard-mq/goddard/internal/observe/events"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/store/recordblocks"
 )
@@ -70,22 +69,6 @@ func (s *Segments) hiddenBelow(topic string, queueID int32) int64 {
 		return st.HiddenInQueue(topic, queueID)
 	}
 	return 0
-}
-
-// records returns the content of a block. It takes a damaged block out of use, which leaves a hole.
-func (s *Segments) records(b *block) ([]byte, error) {
-	records, err := s.shelf.read(b.segment, b.at)
-	if !isDamage(err) {
-		return records, err
-	}
-	if s.shelf.discard(b) {
-		s.stats.damaged.Add(1)
-		s.d.Logger.Error("messages in a segment are damaged; they are fetched if another broker has them",
-			"file", s.shelf.path(b.segment.number), "topic", b.owner.Topic, "queue", b.owner.Queue,
-			"messages", b.Next-b.First, "err", err, events.Health.Attr())
-		s.findHolesIn([]Range{{Topic: b.owner.Topic, Queue: b.owner.Queue}})
-	}
-	return nil, errChanged
 }
 
 // readBlockAt returns the visible records of a range from an offset to the end of its block, and where the next block

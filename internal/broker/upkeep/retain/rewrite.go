@@ -63,8 +63,9 @@ func (s *Segments) freeSpace(ctx context.Context, round *retention.Round) error 
 	r := &s.rounds
 	version := s.catalog.version.Load() + s.shelf.version.Load()
 	// A replica trusts its catalog only after it has copied that of its master, because its file may have been lost.
-	trusted := s.leads.Load() || s.master.Load() != nil
+	// It also waits for the master's log, unless segments from before a long absence leave no room for that.
 	space := s.shortSpace(round)
+	trusted := s.leads.Load() || s.master.Load() != nil || (space > 0 && s.catalog.copied.Load())
 	if s.Bytes() == 0 || !trusted || (version == r.checked && space == r.checkedSpace && !r.hasDamaged()) {
 		return nil
 	}

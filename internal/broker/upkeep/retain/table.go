@@ -120,6 +120,7 @@ func (s *Segments) restore(pages [][]byte) error {
 	s.changing.Lock()
 	defer s.changing.Unlock()
 	s.catalog.replace(changes...)
+	s.catalog.copied.Store(true)
 	s.file.Replaced()
 	s.findHoles()
 	return nil
@@ -257,7 +258,7 @@ func (s *Segments) lead() error {
 	if changed {
 		s.catalog.replace(whole)
 		s.file.Replaced()
-		if err := errors.Join(s.cut(st.LogEnd()), s.flush()); err != nil {
+		if err := errors.Join(s.removeFrom(st.LogEnd()), s.flush()); err != nil {
 			return err
 		}
 	}
@@ -266,8 +267,17 @@ func (s *Segments) lead() error {
 	return nil
 }
 
-// cut removes the blocks with messages from a physical offset on, whose queue offsets will belong to other messages.
-func (s *Segments) cut(end int64) (err error) {
+// cut implements state.Component.Cut. An empty log has nothing that could differ from the master's. Segments beside it
+// are those of a replica that has fallen behind, and are still right.
+func (s *Segments) cut(end int64) error {
+	if end == 0 {
+		return nil
+	}
+	return s.removeFrom(end)
+}
+
+// removeFrom removes the blocks with messages from a physical offset on, whose queue offsets will belong to other messages.
+func (s *Segments) removeFrom(end int64) (err error) {
 	for _, g := range s.shelf.all() {
 		if g.last < end {
 			continue
