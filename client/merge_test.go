@@ -37,7 +37,7 @@ func Burst(t *testing.T, p *Producer, send func()) {
 }
 
 // storedWithOffer answers a single send like a broker that accepts merged requests.
-func storedWithOffer(x *remoting.Exchange) { answerWithOffer(x, "1") }
+func storedWithOffer(x *remoting.Exchange) { answerWithOffer(x, "61440") }
 
 func answerWithOffer(x *remoting.Exchange, offer string) {
 	var h protocol.SendRequest
@@ -514,7 +514,7 @@ func TestEmptyRoundOfTheMergerEndsTheWait(t *testing.T) {
 func TestOutboxesAreLimited(t *testing.T) {
 	var m merger
 	var offer remoting.Command
-	offer.Fields.Add(multisend.FieldOffer, "1")
+	offer.Fields.Add(multisend.FieldOffer, "61440")
 	for i := range maxOutboxes + 1 {
 		m.noteOffer(fmt.Sprint("topic", i), Queue{Broker: "a"}, new(remoting.Conn), &offer)
 	}

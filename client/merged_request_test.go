@@ -27,7 +27,7 @@ import (
 func TestRequestsGrowToTheOfferedSize(t *testing.T) {
 	t.Parallel()
 	for offer, limit := range map[string]int{
-		"1": 0, "yes": 0, "100000": 100000, "99999999": multisend.MaxBytes,
+		"61440": multisend.BaseBytes, "100000": 100000, "99999999": multisend.MaxBytes,
 	} {
 		virtual.Run(t, offer, func(t *testing.T) {
 			s := newScripted(t, "a")

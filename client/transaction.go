@@ -83,7 +83,7 @@ func (p *Producer) sendInTransaction(ctx context.Context, m *Message, local func
 	if failed != nil {
 		return SendResult{}, failed
 	}
-	if !m.delivery().Immediate() && !keepsDelay(&res) {
+	if !m.Delivery.Immediate() && !keepsDelay(&res) {
 		_ = p.endTransaction(ctx, o, &res, message.TransactionRollback)
 		return SendResult{}, invalid(opSend(m), errors.New("at this broker, a message in a transaction cannot be delayed"))
 	}

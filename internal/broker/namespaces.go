@@ -35,8 +35,8 @@ func (b *Broker) createIsolation(context.Context, *Deps) error {
 		Shared:     b.sharing.Settings,
 		Enabled:    func() bool { return b.cfg.Load().Topics.Namespaces },
 		Reported:   b.registrar.ClusterHasNamespaces,
-		Unfinished: func() bool { return b.upgrade.Unfinished(dataformat.V6) },
-		MayShare:   func() bool { return b.format.Finished() >= dataformat.V6 && !b.mirrors() },
+		Unfinished: func() bool { return b.upgrade.Unfinished(dataformat.Full) },
+		MayShare:   func() bool { return b.format.Finished() >= dataformat.Full && !b.mirrors() },
 		Refresh: func() {
 			b.registrar.Refresh()
 			b.upgrade.Wake()
@@ -45,7 +45,7 @@ func (b *Broker) createIsolation(context.Context, *Deps) error {
 	return nil
 }
 
-// checkUpgradeFor returns an error if a setting would turn namespaces on while a server of version 1.0 can still become
+// checkUpgradeFor returns an error if a setting would turn namespaces on while a Java broker can still become
 // the master, which would mix them. A master also raises the data format, so that no such server can join afterwards.
 // checkUpgradeFor may block.
 func (b *Broker) checkUpgradeFor(setting config.KV) error {
@@ -58,20 +58,11 @@ func (b *Broker) checkUpgradeFor(setting config.KV) error {
 	if wasEnabled || !next.Topics.Namespaces {
 		return nil
 	}
-	if err := b.requireFinished(dataformat.V6); err != nil {
+	if err := b.requireFinished(dataformat.Full); err != nil {
 		return protocol.Errorf(protocol.IllegalOperation,
-			"cannot set %s=true, because version 1.0 would mix the namespaces: %v", namespace.Setting, err)
+			"cannot set %s=true, because a Java broker would mix the namespaces: %v", namespace.Setting, err)
 	}
 	return nil
-}
-
-// checkUpgradeForLimits implements admin.NamespaceHandler.CheckUpgrade. A slave without controllers learns of a new
-// format only from its master's log, so it relies on the check of its master, which tools ask first.
-func (b *Broker) checkUpgradeForLimits() error {
-	if !b.role.IsMaster() && !b.cfg.Load().Replication.Controller {
-		return nil
-	}
-	return b.requireFinished(dataformat.V7)
 }
 
 // requireFinished returns an error unless the upgrade to a data format is finished. A master also raises its format.
@@ -97,9 +88,9 @@ const EarlyNamespacesWait = time.Minute
 // checkUpgradeFor does not see the settings of the start. It blocks until the state of the upgrade is known, or until
 // ctx ends.
 func (b *Broker) warnOfEarlyNamespaces(ctx context.Context) error {
-	early := func() bool { return b.cfg.Load().Topics.Namespaces && b.format.Finished() < dataformat.V6 }
+	early := func() bool { return b.cfg.Load().Topics.Namespaces && b.format.Finished() < dataformat.Full }
 	for early() && sleep.For(ctx, EarlyNamespacesWait) {
-		if early() && b.upgrade.Unfinished(dataformat.V6) {
+		if early() && b.upgrade.Unfinished(dataformat.Full) {
 			b.log.Warn("namespaces are enabled before the upgrade is finished, so clients that name a namespace " +
 				"are refused: upgrade all servers and run 'goddard cluster upgrade finish', " +
 				"or start without " + namespace.Setting + "=true")

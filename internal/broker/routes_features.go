@@ -218,7 +218,6 @@ func (b *Broker) popControlRoutes() []router.Route {
 
 func (b *Broker) mergedRoute(d *Deps) router.Route {
 	h := &clients.MergedHandler{
-		Format:      b.format,
 		Gate:        b.gate,
 		Sender:      b.sender,
 		Quotas:      d.Quotas,

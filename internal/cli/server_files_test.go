@@ -29,10 +29,12 @@ func TestSavedValueAboveANewerLimit(t *testing.T) {
 		}
 		writeFile(t, filepath.Join(data, file), "shutdownWaitTimeSeconds=7200\n")
 	}
-	for _, role := range []string{"broker", "nameserver"} {
-		if got := printed(t, role, "-p", "--data", data); got.code != exitOK || !strings.Contains(got.out, "shutdownWaitTimeSeconds=3600\n") || !strings.Contains(got.err, "3600 is used") {
-			t.Errorf("%s: exit %d, %s", role, got.code, got.err)
-		}
+	got := printed(t, "broker", "-p", "--data", data)
+	if got.code != exitOK || !strings.Contains(got.out, "shutdownWaitTimeSeconds=3600\n") || !strings.Contains(got.err, "3600 is used") {
+		t.Errorf("broker: exit %d, %s", got.code, got.err)
+	}
+	if got := printed(t, "nameserver", "-p", "--data", data); got.code != exitOK { // A name server has no such setting.
+		t.Errorf("name server: exit %d, %s", got.code, got.err)
 	}
 }
 

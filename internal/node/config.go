@@ -133,7 +133,7 @@ func (c *Config) Targets() []config.Target {
 	if c.NameServer != nil {
 		t := config.Target{Config: c.NameServer}
 		if c.Broker != nil {
-			t.Except = []string{"bindAddress", "listenPort", "enableShutdownGracefully", "shutdownWaitTimeSeconds"}
+			t.Except = []string{"bindAddress", "listenPort"}
 		}
 		targets = append(targets, t)
 	}

@@ -125,7 +125,7 @@ func TestWayBackOfCluster(t *testing.T) {
 	for _, command := range needLastFormat {
 		first.awaitOutput(true, "", strings.Fields(command)...)
 	}
-	awaitFormat(t, dataformat.V8, c.servers...)
+	awaitFormat(t, dataformat.Full, c.servers...)
 
 	c.servers[2].kill()
 	first.awaitOutput(false, "cannot be finished yet: start", finishUpgrade...)
@@ -232,7 +232,7 @@ func testFinishUpgradeOfMasterAndSlave(t *testing.T) {
 	master := startUpgraded(t)
 	slave := start(t, setup{nameServers: []string{master.nameServer}, set: []string{"brokerRole=SLAVE", "brokerId=1"}})
 	master.awaitOutput(true, "would be used", "cluster", "upgrade", "finish", "--dry-run")
-	awaitFormat(t, dataformat.V4, master) // for its packed index
+	awaitFormat(t, dataformat.Reversible, master) // for its packed index
 	awaitFormat(t, dataformat.Base, slave)
 	master.awaitOutput(true, "is in use", finishUpgrade...)
 	awaitFormat(t, dataformat.Current, master, slave)

@@ -16,7 +16,7 @@ listener:
   port: 9880
   groupPorts: 0 # further ports for old clients and mqadmin, one for each broker group: port + 10, + 20 and so on
   # The readiness probe with a listener, kafka or an Ingress. /servingz keeps consumers, commands and the console working when all disks are full.
-  healthPath: "" # /servingz or /readyz. Default: /servingz, but /readyz if image.tag names version 1.0
+  healthPath: "" # /servingz or /readyz. Default: /servingz
   service:
     type: ClusterIP # NodePort and LoadBalancer need advertise. Turn on auth and tls first
     nodePort: 0

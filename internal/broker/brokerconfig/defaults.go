@@ -32,6 +32,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/config/fault"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/text/redact"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -180,6 +181,8 @@ func (c *Config) Validate() error {
 	if c.Metrics.Exporter == "OTLP_GRPC" && c.Metrics.Target == "" {
 		invalid(fault.Of("metricsGrpcExporterTarget", "metricsExporterType"),
 			"metricsGrpcExporterTarget is empty: metricsExporterType=OTLP_GRPC needs the URL of a collector")
+	} else if _, ok := redact.Endpoint(c.Metrics.Target); c.Metrics.Exporter == "OTLP_GRPC" && !ok {
+		invalid(fault.Of("metricsGrpcExporterTarget", "metricsExporterType"), "metricsGrpcExporterTarget is no URL: want https://HOST:PORT")
 	}
 	if _, err := delay.ParseLevels(c.Send.DelayLevels); err != nil {
 		invalid(fault.Of("messageDelayLevel"), "messageDelayLevel=%q: %w", c.Send.DelayLevels, err)

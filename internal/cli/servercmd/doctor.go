@@ -76,7 +76,7 @@ nothing is changed. The exit code is 1 if there is a failure. For a running clus
 		},
 	}
 	f.addTo(cmd, roles{nameServer: true, broker: true, controller: true, proxy: true})
-	for _, name := range []string{"print-config", "log-level", "log-format", "log-file", "log-file-size", "log-files", "allow-unsupported", "remote-pprof"} {
+	for _, name := range []string{"print-config", "log-level", "log-format", "log-file", "log-file-size", "log-files", "remote-pprof"} {
 		_ = cmd.Flags().MarkHidden(name) // of servers only
 	}
 	output.AddTo(cmd, "text", "json")
@@ -98,10 +98,8 @@ func (f *serverFlags) diagnose(cmd *cobra.Command, r roles) []doctor.Finding {
 	}
 	var findings []doctor.Finding
 	for _, text := range s.loaded.Unsupported() {
-		if !f.allowUnsupported {
-			findings = append(findings, doctor.Finding{Check: check, Severity: doctor.Failure, Text: text,
-				Remedy: "remove the setting, or start with --ignore-setting KEY, without this protection"})
-		}
+		findings = append(findings, doctor.Finding{Check: check, Severity: doctor.Failure, Text: text,
+			Remedy: "remove the setting, or start with --ignore-setting KEY, without this protection"})
 	}
 	if s.accessFault != nil {
 		findings = append(findings, doctor.Finding{Check: check, Severity: doctor.Failure, Text: s.accessFault.Error()})

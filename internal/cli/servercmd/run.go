@@ -46,7 +46,7 @@ func newRunCommand(cmd *cobra.Command, r roles) *cobra.Command {
 		if f.printConfig {
 			return s.print(cmd.OutOrStdout(), cmd.ErrOrStderr())
 		}
-		if len(unsupported) > 0 && !f.allowUnsupported {
+		if len(unsupported) > 0 {
 			return unsupportedError(unsupported)
 		}
 		if !cmd.Flags().Changed("auth") {

@@ -52,7 +52,6 @@ type serverFlags struct {
 	set              []string
 	printConfig      bool
 	asScript         bool // asScript is true if the program runs in place of a RocketMQ script, such as mqbroker.
-	allowUnsupported bool
 	ignored          []string
 	auth             authMode
 	firstKeyFile     string
@@ -187,11 +186,6 @@ func (f *serverFlags) addTo(cmd *cobra.Command, r roles) {
 			"setting as `KEY=VALUE`, with the keys of the configuration file; can be repeated")
 		flags.StringSliceVar(&f.ignored, "ignore-setting", nil,
 			"ignore the setting with this `KEY`, even if it asks for a security feature; can be repeated")
-		if r.hasData() {
-			flags.BoolVar(&f.allowUnsupported, "allow-unsupported", false,
-				"deprecated, use --ignore-setting: start without the security features that the settings ask "+
-					"for; access control then only logs what it would refuse")
-		}
 		flags.BoolVarP(&f.printConfig, "print-config", "p", false, "print all settings with their sources, and exit")
 	} else {
 		flags.StringArrayVar(&f.set, "set", nil,

@@ -22,7 +22,7 @@ type flagGroup struct {
 func serverFlagGroups() []flagGroup {
 	return []flagGroup{
 		{"Usual flags", "dev data listen advertise join auth apply help"},
-		{"Settings", "config set print-config memory proxy-config ignore-setting allow-unsupported"},
+		{"Settings", "config set print-config memory proxy-config ignore-setting"},
 		{"Cluster", "cluster-key-* replicas groups rack nameserver"},
 		{"Ports", "*-listen kafka-advertise listener console"},
 		{"Security", "first-key-file grpc-cert-file grpc-key-file remote-pprof"},

@@ -7,5 +7,4 @@ package dataformat
 const (
 	Pop, Tier, V4, LastAutomatic = Reversible, Reversible, Reversible, Reversible
 	V5, V6, V7, V9               = Full, Full, Full, Full
-	V8                           = Reversible
 )

@@ -177,7 +177,7 @@ func TestFormatsBetweenTheLevels(t *testing.T) {
 func TestOnlyJavaAndThePreviousReleaseAreAdmitted(t *testing.T) {
 	t.Parallel()
 	gate := newGroup(t).open()
-	for format, admitted := range map[int]bool{Base: true, 5: false, 8: false, Full: true, Current: true} {
+	for format, admitted := range map[int]bool{Base: true, 3: false, 8: false, Full: true, Current: true} {
 		_, err := gate.Admit("10.0.0.2:4000", format)
 		if (err == nil) != admitted || (err != nil && !strings.Contains(err.Error(), "upgrade the cluster to 1.4.0 first")) {
 			t.Errorf("format %d: %v", format, err)

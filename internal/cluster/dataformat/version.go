@@ -38,7 +38,7 @@ const previousRelease = "1.4.0"
 // CheckRelease returns an error if a server that reports a format runs a release of Goddard that is too old to work with
 // this one.
 func CheckRelease(reported int) error {
-	if reported > Reversible && reported < Full {
+	if reported > Base && reported < Full {
 		return fmt.Errorf("a server with a version before %s (data format %d) cannot work with one of this version: "+
 			"upgrade the cluster to %[1]s first, or stop all servers and upgrade them together", previousRelease, reported)
 	}

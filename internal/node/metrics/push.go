@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net/url"
 	"strings"
 	"time"
 
@@ -43,11 +42,10 @@ func Push(ctx context.Context, g prometheus.Gatherer, c PushConfig) error {
 	if err != nil {
 		return fmt.Errorf("metricsGrpcExporterHeader: %w", err)
 	}
-	target, ok := endpointOf(c.Target)
-	if !ok { // earlier releases started with such a value
-		c.Logger.Warn("no metrics are sent, because metricsGrpcExporterTarget is no URL: want https://HOST:PORT",
-			"target", redact.URL(c.Target))
-		return nil
+	// The exporter must get only the endpoint, because it prints a URL that it cannot parse to the standard error output.
+	target, ok := redact.Endpoint(c.Target)
+	if !ok {
+		return errors.New("metricsGrpcExporterTarget is no URL: want https://HOST:PORT")
 	}
 	if redact.URL(c.Target) != c.Target {
 		c.Logger.Warn("the user, password and parameters in metricsGrpcExporterTarget are not sent: "+
@@ -80,22 +78,6 @@ func Push(ctx context.Context, g prometheus.Gatherer, c PushConfig) error {
 	defer cancel()
 	_ = provider.Shutdown(last) // sends the metrics once more; a failure is logged
 	return nil
-}
-
-// endpointOf returns the scheme, host and port of a target, which is all that the exporter uses. The exporter must not
-// get the rest, because it prints a URL that it cannot parse to the standard error output.
-func endpointOf(target string) (endpoint string, ok bool) {
-	if !strings.Contains(target, "://") {
-		target = "https://" + target
-	}
-	u, err := url.Parse(target)
-	if err != nil || u.Host == "" {
-		return "", false
-	}
-	if strings.Contains(u.Path, "@") { // the password contains a slash, so the host is a part of the password
-		return "", false
-	}
-	return (&url.URL{Scheme: u.Scheme, Host: u.Host}).String(), true
 }
 
 // maxBatch is the number of series in a request. Collectors accept 4 MiB by default, which leaves 4 KiB for each series. The longest

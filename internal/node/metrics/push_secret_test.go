@@ -5,6 +5,7 @@ package metrics
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"net"
 	"strings"
@@ -36,8 +37,8 @@ func TestPushLogsNoSecretOfItsTarget(t *testing.T) {
 		log := slog.New(slog.NewTextHandler(&out, nil))
 		c := PushConfig{Target: target, Interval: time.Hour, Timeout: time.Millisecond, Logger: log}
 		err := Push(stopped, prometheus.NewRegistry(), c)
-		if got := out.String(); err != nil || strings.Contains(got, "hunter2") || !strings.Contains(got, want) {
-			t.Errorf("%s: %v, want %q in the log:\n%s", target, err, want, got)
+		if got := fmt.Sprint(err, out.String()); (err != nil) != (want == "is no URL") || strings.Contains(got, "hunter2") || !strings.Contains(got, want) {
+			t.Errorf("%s: %v, want %q in the error or the log:\n%s", target, err, want, got)
 		}
 	}
 }

@@ -37,7 +37,7 @@ func upgrading(t testing.TB, fsys vfs.FS, cfg broker.Config) {
 	if err := statefile.Write(fsys, filepath.Join(dir, "topics.json"), []byte(topics)); err != nil {
 		t.Fatal(err)
 	}
-	if err := dataformat.Mark(fsys, cfg.Store.Root, dataformat.V8); err != nil {
+	if err := dataformat.Mark(fsys, cfg.Store.Root, dataformat.Reversible); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -73,9 +73,9 @@ func withEachKindOfHold(t *testing.T, test func(f *filling)) {
 	t.Parallel()
 	virtual.Run(t, "messages move", func(t *testing.T) { test(startFilling(t, false)) })
 	virtual.Run(t, "the upgrade is unfinished", func(t *testing.T) { test(startFilling(t, true)) })
-	virtual.Run(t, "an older slave follows", func(t *testing.T) {
+	virtual.Run(t, "a Java slave follows", func(t *testing.T) {
 		f := startFilling(t, false)
-		_, err := f.Probe().Format.Admit("192.0.2.1:10912", dataformat.V8)
+		_, err := f.Probe().Format.Admit("192.0.2.1:10912", dataformat.Base)
 		f.noError(err)
 		f.moves = false
 		test(f)

@@ -399,7 +399,7 @@ func TestHoldSurvivesAFailoverWithFullDisks(t *testing.T) {
 		old.until("all replicas are in sync", func() bool { return len(g.members()) == 3 })
 		for _, r := range g.replicas {
 			r.Broker = r.server.Broker()
-			r.noError(r.Probe().Format.Raise(dataformat.V8)) // The controller of the test reports no formats.
+			r.noError(r.Probe().Format.Raise(dataformat.Reversible)) // The controller of the test reports no formats.
 		}
 		p := old.popper()
 		p.gets("")

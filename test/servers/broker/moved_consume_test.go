@@ -27,7 +27,7 @@ func startMoving(t *testing.T, change ...func(*broker.Config)) *running {
 	t.Helper()
 	limited := func(c *broker.Config) { c.Store.Retention.ReservedBytes = 12 * smallLogFile }
 	r := startMaster(t, slices.Concat([]func(*broker.Config){holding, limited}, change)...)
-	r.Probe().Format.Finish(dataformat.V9)
+	r.Probe().Format.Finish(dataformat.Full)
 	return r
 }
 

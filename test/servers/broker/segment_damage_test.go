@@ -98,9 +98,9 @@ func (r *running) outliveLog(replicas ...*running) {
 	r.Helper()
 	all := append(replicas, r)
 	for _, b := range all {
-		b.Probe().Format.Finish(dataformat.V9)
+		b.Probe().Format.Finish(dataformat.Full)
 		if len(replicas) > 0 { // The scripted controller reports no formats.
-			r.noError(b.Probe().Format.Raise(dataformat.V9))
+			r.noError(b.Probe().Format.Raise(dataformat.Full))
 		}
 	}
 	end := r.startLogFile()

@@ -206,7 +206,7 @@ func TestGroupThatKeepsUpCausesNoCopyAndNoNewFormat(t *testing.T) {
 			b.commit(topic, group, 0, next-1)
 		}
 		b.holdsFirstFile(false)
-		if got := b.segments(); got != (retain.Status{}) || b.Probe().Format.Allows(dataformat.V9) {
+		if got := b.segments(); got != (retain.Status{}) || b.Probe().Format.Allows(dataformat.Full) {
 			t.Errorf("the segments are %+v, and the format is %d", got, b.Probe().Format.Stored())
 		}
 	})

@@ -89,7 +89,7 @@ spec:
         {{- end }}
         {{- end }}
         {{- if $guarded }}
-        # This is --all-stop-wait of the hook. With an image of version 1.1, that flag would make the hook fail at once.
+        # This is --all-stop-wait of the hook.
         - name: GODDARD_ALL_STOP_WAIT
           value: {{ include "goddard.allStopWaitSeconds" . }}s
         {{- end }}

@@ -37,7 +37,7 @@ type Readers struct {
 	Err error
 }
 
-// Peers asks the masters of the other broker groups of a cluster. They may be Java brokers or run an earlier release.
+// Peers asks the masters of the other broker groups of a cluster. They may be Java brokers.
 type Peers struct {
 	Cluster, Broker string // the names of this broker
 	NameServers     *route.NameServers

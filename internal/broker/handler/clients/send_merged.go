@@ -41,7 +41,6 @@ func mergeOffer(req *remoting.Command) header.Fields {
 
 // MergedHandler serves SEND_MESSAGES, the request that carries several independent messages for one topic.
 type MergedHandler struct {
-	Format any // unused
 	Gate   router.Gate
 	Sender *produce.Sender
 	Quotas *quota.Limiter // may be nil
