@@ -8,7 +8,9 @@
 // The operations, such as creating a consumer group, are functions that take a Conn. They are in the following
 // subpackages. Each may import the ones to its left, but not the ones to its right:
 //
-//	topicadmin, groupadmin, messageadmin, groupcause, userrequest, safety, clusteradmin, accessadmin
+//	topicadmin, groupadmin, messageadmin, groupcause, userrequest, safety, clusteradmin, change, accessadmin
+//
+// A change that can lose messages goes through package change, which plans it and checks the user's answer.
 //
 // Package messagestory builds on messageadmin, and tells what has happened to a message.
 //

@@ -254,6 +254,22 @@ func (b *Broker) newGroupHandler() *admin.GroupHandler {
 		Lanes:   b.newLaneChanges(),
 		View:    b.view,
 		Guard:   b.losses.guard,
+
+		Removals: b.newRemovals(),
+	}
+}
+
+func (b *Broker) newRemovals() *admin.Removals {
+	return &admin.Removals{
+		Logger:       b.log,
+		Topics:       b.topics,
+		Store:        b.store,
+		State:        b.state,
+		View:         b.view,
+		Canary:       b.canary,
+		Timers:       b.timers,
+		Transactions: b.transactions,
+		Resends:      b.resendHandler(),
 	}
 }
 
@@ -278,5 +294,5 @@ func (b *Broker) newTopicHandler() *admin.TopicHandler {
 		Limits:       b.limits,
 		Guard:        b.losses.guard,
 		Queues:       b.losses.queues,
-		Resends:      b.resendHandler()}
+		Removals:     b.newRemovals()}
 }

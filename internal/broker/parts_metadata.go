@@ -155,8 +155,8 @@ func (b *Broker) openAgreements(_ context.Context, d *Deps) error {
 			}
 			return messages.WaitCommitted() // the slaves may have been late only
 		},
-		RemoveTopics: func(names []string) error { return b.newTopicHandler().RemoveAll(names...) },
-		RemoveGroup:  func(name string, offsets bool) error { return b.canary.RemoveGroup(name, offsets) },
+		RemoveTopics: func(names []string) error { return b.newRemovals().RemoveTopics(names...) },
+		RemoveGroup:  func(name string, offsets bool) error { return b.newRemovals().RemoveGroup(name, offsets) },
 	})
 	b.state.Add(state.Component{
 		Name: "agreements with the controllers", Files: []string{file}, Journaled: true, Close: agreed.Close,

@@ -433,19 +433,19 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 			Code:   protocol.GetResends,
 			Name:   "resent dead letters",
 			Access: router.Get.On(router.Topic),
-			Handle: h.topics.Resends.Get,
+			Handle: h.topics.Removals.Resends.Get,
 		},
 		{
 			Code:   protocol.AddResends,
 			Name:   "mark dead letters as resent",
 			Access: router.Pub.On(router.Topic),
-			Handle: h.topics.Resends.Add,
+			Handle: h.topics.Removals.Resends.Add,
 		},
 		{
 			Code:   protocol.ClaimResend,
 			Name:   "claim dead letters for a resend",
 			Access: router.Pub.On(router.Topic).AtMaster(),
-			Handle: h.topics.Resends.Claim,
+			Handle: h.topics.Removals.Resends.Claim,
 		},
 		{
 			Code:   protocol.GetGroupDemand,

@@ -89,7 +89,7 @@ func testCommandsWhileNoBrokerOfAGroupRuns(t *testing.T) {
 		_, body := c.consoleOf(running, "GET", "/overview")
 		return strings.Contains(body, `"withoutResponse":["broker-b"]`)
 	})
-	if status, body := c.consoleOf(running, "DELETE", "/topics/unwanted"); status/100 != 2 || strings.Contains(body, "again") {
+	if status, body := c.consoleOf(running, "DELETE", "/topics/unwanted?confirm=yes"); status/100 != 2 || strings.Contains(body, "again") {
 		t.Errorf("a recorded deletion in the console: %d %s", status, body)
 	}
 

@@ -152,7 +152,7 @@ func TestCommandsAgainstAServer(t *testing.T) {
 		return len(w.query("invoices", "k", 9)) == 1 && len(w.query("orders", "k2", 9)) == 2
 	})
 
-	mustRun(t, "", with("topic", "delete", "logs")...)
+	mustRun(t, "", with("topic", "delete", "logs", "--yes")...)
 	if got := strings.Fields(mustRun(t, "", with("topic", "list")...)); !slices.Equal(got, []string{"invoices", "orders"}) {
 		t.Errorf("after deleting one topic list prints %q", got)
 	}
@@ -164,7 +164,7 @@ func TestCommandsAgainstAServer(t *testing.T) {
 	if out := mustRun(t, "", with("group", "list")...); !strings.Contains(out, "billing") {
 		t.Errorf("group list prints %q", out)
 	}
-	mustRun(t, "", with("group", "delete", "billing")...)
+	mustRun(t, "", with("group", "delete", "billing", "--yes")...)
 	if out := mustRun(t, "", with("group", "list")...); strings.Contains(out, "billing") {
 		t.Errorf("after deleting it group list prints %q", out)
 	}
@@ -179,7 +179,7 @@ func TestTimersAndTransactionsByCommand(t *testing.T) {
 	mustRun(t, "", with("topic", "create", "reminders", "--queues", "1")...)
 	mustRun(t, "", with("produce", "reminders", "cancelled", "--keys", "k", "--delay", "1h")...)
 	mustRun(t, "", with("produce", "reminders", "delivered", "--delay", "1s")...)
-	if out := mustRun(t, "", with("timer", "cancel", "--topic", "reminders", "--from", "30m")...); strings.Count(out, "cancelled") != 1 {
+	if out := mustRun(t, "", with("timer", "cancel", "--topic", "reminders", "--from", "30m", "--yes")...); strings.Count(out, "cancelled") != 1 {
 		t.Errorf("timer cancel prints %q", out)
 	}
 	var result struct {

@@ -24,10 +24,10 @@ func TestConsoleOfMirrorRefusesChanges(t *testing.T) {
 	})
 	for _, request := range []string{
 		`POST /topics {"name":"refused"}`,
-		`DELETE /topics/orders {}`,
+		`DELETE /topics/orders?confirm=yes {}`,
 		`POST /topics/orders/messages {"body":"refused"}`,
 		`POST /groups {"name":"refused"}`,
-		`DELETE /groups/billing {}`,
+		`DELETE /groups/billing?confirm=yes {}`,
 		`PUT /groups/billing/offsets {"topic":"orders","to":"beginning"}`,
 		`POST /groups/billing/receive {"topic":"orders"}`,
 		`PUT /brokers/` + brokerName + `/settings {"key":"defaultQueryMaxNum","value":"7"}`,

@@ -89,6 +89,8 @@ func (c *onCall) complete(line string) string {
 	switch line {
 	case "goddard topic describe":
 		return line + " orders"
+	case "goddard offset skip billing orders": // The reader has a terminal.
+		return line + " --yes"
 	case "goddard topic expand":
 		return line + " orders --queues 2"
 	case "goddard acl grant":

@@ -150,7 +150,7 @@ func TestMovesKeepWhatGroupsHave(t *testing.T) {
 	o.await("config get fileReservedTime -b broker-d", containing("720", 1))
 
 	// The first group is removed. No definition may bring it back, or miss it.
-	o.must("", "topic delete once")
+	o.must("", "topic delete once --yes")
 	if out, ok := o.try("", "cluster", "remove-group", "broker-a"); ok || !strings.Contains(out, "topic archive: no group consumes the topic, and the queues have 200 messages") ||
 		!strings.Contains(out, "topic archive has tiered history") {
 		t.Fatalf("the removal of a group with messages that nobody has read: success %v: %s", ok, out)
@@ -160,7 +160,7 @@ func TestMovesKeepWhatGroupsHave(t *testing.T) {
 	o.await("topic describe plain", containing("broker-a", 0))
 	o.must("", "topic update plain -q 2")
 	o.must("", "topic create after -q 1")
-	o.must("", "topic delete twice")
+	o.must("", "topic delete twice --yes")
 	o.await("cluster describe", containing("broker-a", 0))
 	exported := o.must("", "cluster export")
 	if strings.Contains(exported, "broker-a") || strings.Count(exported, "name: billing") != 1 || strings.Count(exported, "brokers: [broker-b]") != 3 || strings.Count(exported, "brokers:") != 3 {

@@ -92,7 +92,7 @@ func TestOfficialClientsReadTheTieredStore(t *testing.T) {
 			}
 		}
 		s.goddard(t, "group create Reset")
-		s.goddard(t, "offset reset Reset orders --to latest")
+		s.goddard(t, "offset reset Reset orders --to latest --yes")
 		out := a.raw(fmt.Sprintf("resetOffsetByTime -g Reset -t orders -s %d -n %s", s.beforeSecond.UnixMilli(), s.nameServer))
 		if state := s.goddard(t, "group describe Reset"); !strings.Contains(state, fmt.Sprintf(" %d messages behind", tieredMessages-1)) {
 			t.Errorf("the group is not at the second message:\n%s\n%s", out, state)

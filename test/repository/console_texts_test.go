@@ -68,6 +68,10 @@ func shownTexts(t *testing.T) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
+	plans, err := filepath.Glob("../../internal/admin/change/*.go")
+	if err != nil {
+		t.Fatal(err)
+	}
 	stories, err := filepath.Glob("../../internal/admin/messagestory/*.go")
 	if err != nil {
 		t.Fatal(err)
@@ -76,7 +80,7 @@ func shownTexts(t *testing.T) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	files = slices.Concat(files, stories, verdicts)
+	files = slices.Concat(files, plans, stories, verdicts)
 	files = append(files, "../../internal/admin/messagesearch/report.go", "../../internal/admin/messagesearch/hints.go")
 	for _, name := range slices.Concat(files, rules, []string{"../../internal/admin/clusteradmin/outage.go", "../../internal/admin/clusteradmin/impairment.go"}) {
 		if !strings.HasSuffix(name, "_test.go") {

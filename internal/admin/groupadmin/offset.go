@@ -28,8 +28,10 @@ type OffsetPlan struct {
 	OtherSides []string
 
 	// at is the time that the offsets were calculated from, in ms, or latest. It is set if the plan contains all queues of a topic.
-	// Brokers then calculate the offsets again when they apply the plan.
-	at *int64
+	// Brokers then calculate the offsets again when they apply the plan, unless it is fixed.
+	at    *int64
+	fixed bool             // see Fix
+	until map[string]int64 // replaces at for the broker groups at which Confine has lowered an offset
 	// notify is set if members get the offsets at once. A member that is stuck at a message stops pulling when its cache is full, and
 	// would never get them with a pull.
 	notify bool
@@ -49,6 +51,8 @@ type OffsetChange struct {
 	First, End int64 // offsets of the first message in the queue and after the last one
 	// Busy is the id of a pull consumer that cannot continue after a skip until its handler returns, or "".
 	Busy string
+
+	afterNewest int64 // is the time after the newest message of the topic at the broker, or 0
 
 	ahead finishedAhead
 	lite  *liteChange // set if QueueID is protocol.AllLiteTopics
@@ -115,6 +119,8 @@ type queueState struct {
 	pulled     int64
 	ahead      finishedAhead
 	first, end int64
+
+	afterNewest int64 // see OffsetChange
 }
 
 // queuesOf returns the state of a group in the queues of a topic at the brokers of the target. Groups and topics that do not exist
@@ -172,14 +178,16 @@ func queuesAt(ctx context.Context, a *admin.Conn, b admin.Broker, group, topic s
 	if err != nil {
 		return nil, err
 	}
+	after := afterNewest(stats.OffsetTable)
 	if sum, ok := progress.OffsetTable[protocol.MessageQueue{BrokerName: b.Name, Topic: topic, QueueID: protocol.AllLiteTopics}]; ok {
-		return []queueState{{broker: b, id: protocol.AllLiteTopics, end: sum.BrokerOffset}}, nil
+		return []queueState{{broker: b, id: protocol.AllLiteTopics, end: sum.BrokerOffset, afterNewest: after}}, nil
 	}
 	var all []queueState
 	for q, o := range stats.OffsetTable {
 		p := progress.OffsetTable[q]
 		state := queueState{broker: b, id: q.QueueID, committed: max(p.ConsumerOffset, 0), first: o.MinOffset, end: o.MaxOffset}
 		state.pulled = p.PullOffset
+		state.afterNewest = after
 		if n := p.FinishedAhead(); n > 0 {
 			state.ahead = finishedAhead{n, p.PullOffset}
 		}
@@ -205,6 +213,7 @@ func PlanReset(ctx context.Context, a *admin.Conn, t admin.Target, group, topic 
 	plan.OtherSides = noteFamily(ctx, a, queues, group)
 	for _, q := range queues {
 		c := OffsetChange{Broker: q.broker, Topic: topic, QueueID: q.id, From: q.committed, To: q.first, First: q.first, End: q.end, ahead: q.ahead}
+		c.afterNewest = q.afterNewest
 		switch {
 		case to.Offset != nil && (*to.Offset < q.first || *to.Offset > q.end):
 			return nil, admin.Invalid("offset %d is outside of queue %s:%d of topic %s, which has %d to %d", *to.Offset, q.broker.Name, q.id, topic, q.first, q.end)
@@ -351,7 +360,9 @@ func SetOffsets(ctx context.Context, a *admin.Conn, plan *OffsetPlan) ([]admin.B
 func setOffsetsAt(ctx context.Context, a *admin.Conn, b admin.Broker, plan *OffsetPlan, changes []*OffsetChange) error {
 	var byTime error
 	if plan.at != nil {
-		table, err := resetAt(ctx, a, b, &protocol.ResetOffsetHeader{Topic: changes[0].Topic, Group: plan.Group, Timestamp: *plan.at, IsForce: true})
+		at, planned := plan.byTime(changes)
+		h := protocol.ResetOffsetHeader{Topic: changes[0].Topic, Group: plan.Group, Timestamp: at, IsForce: true}
+		table, err := resetAt(ctx, a, b, &h, planned)
 		if err == nil {
 			for _, c := range changes {
 				if to, ok := table[protocol.MessageQueue{BrokerName: b.Name, QueueID: c.QueueID, Topic: c.Topic}]; ok {
@@ -383,7 +394,7 @@ func setOffsetsAt(ctx context.Context, a *admin.Conn, b admin.Broker, plan *Offs
 	}
 	for _, c := range changes {
 		if settings["useServerSideResetOffset"] == "true" {
-			_, err = resetAt(ctx, a, b, &protocol.ResetOffsetHeader{Topic: c.Topic, Group: plan.Group, IsForce: true, QueueID: &c.QueueID, Offset: &c.To, Notify: plan.notify})
+			_, err = resetAt(ctx, a, b, &protocol.ResetOffsetHeader{Topic: c.Topic, Group: plan.Group, IsForce: true, QueueID: &c.QueueID, Offset: &c.To, Notify: plan.notify}, nil)
 		} else {
 			err = Commit(ctx, a, b, plan.Group, c.Topic, c.QueueID, c.To)
 		}
@@ -394,18 +405,20 @@ func setOffsetsAt(ctx context.Context, a *admin.Conn, b admin.Broker, plan *Offs
 	return nil
 }
 
-// resetAt resets offsets at most once, even if it has to repeat its request.
+// resetAt resets offsets at most once, even if it has to repeat its request. planned is the body, and may be nil.
 //
 // A master may pass the reset on to consumers, and fail before its slaves have it. So if one master may have received
 // the request, the next master is only asked whether it has the reset.
-func resetAt(ctx context.Context, a *admin.Conn, b admin.Broker, h *protocol.ResetOffsetHeader) (map[protocol.MessageQueue]int64, error) {
+func resetAt(
+	ctx context.Context, a *admin.Conn, b admin.Broker, h *protocol.ResetOffsetHeader, planned []byte,
+) (map[protocol.MessageQueue]int64, error) {
 	id := rand.Int64()
 	receiver := ""
 	resp, err := a.ChangeMasterWith(ctx, &b, func() (*remoting.Command, error) {
 		attempt := *h
 		attempt.RequestID = id
 		attempt.ConfirmOnly = receiver != "" && receiver != b.Addr
-		req := &remoting.Command{Code: protocol.InvokeBrokerToResetOffset, Header: header.Of(&attempt)}
+		req := &remoting.Command{Code: protocol.InvokeBrokerToResetOffset, Header: header.Of(&attempt), Body: planned}
 		resp, err := a.Ask(ctx, b.Addr, req)
 		_, unsent := errors.AsType[*remoting.ConnectError](err)
 		if receiver == "" && !unsent && !admin.IsCode(err, protocol.GoAway) {

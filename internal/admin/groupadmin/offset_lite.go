@@ -44,6 +44,7 @@ func (p *OffsetPlan) addLite(ctx context.Context, a *admin.Conn, queues []queueS
 		}
 		p.Changes = append(p.Changes, OffsetChange{
 			Broker: q.broker, Topic: h.Topic, QueueID: protocol.AllLiteTopics, From: effect.From, To: effect.To, End: q.end, lite: &liteChange{h, *effect},
+			afterNewest: q.afterNewest,
 		})
 	}
 	return nil
@@ -52,7 +53,7 @@ func (p *OffsetPlan) addLite(ctx context.Context, a *admin.Conn, queues []queueS
 func (c *liteChange) apply(ctx context.Context, a *admin.Conn, b admin.Broker) error {
 	h := c.request
 	if h.Source == "" {
-		_, err := resetAt(ctx, a, b, &protocol.ResetOffsetHeader{Topic: h.Topic, Group: h.Group, Timestamp: h.Timestamp, IsForce: true})
+		_, err := resetAt(ctx, a, b, &protocol.ResetOffsetHeader{Topic: h.Topic, Group: h.Group, Timestamp: h.Timestamp, IsForce: true}, nil)
 		return err
 	}
 	_, err := a.ChangeMaster(ctx, &b, &remoting.Command{

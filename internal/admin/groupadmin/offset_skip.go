@@ -56,11 +56,26 @@ func PlanSkipAll(
 	return plan, nil
 }
 
-// NoteRemainingRetries tells the user which failed messages still come again after a plan that moves a group to the end
-// of a topic. It ignores errors, because the plan does not need the rights for its requests.
+// NoteRemainingRetries tells the user the result of RemainingRetries, and how to skip them.
 func NoteRemainingRetries(ctx context.Context, a *admin.Conn, t admin.Target, plan *OffsetPlan, topic string) {
+	due, mayWait := RemainingRetries(ctx, a, t, plan, topic)
+	for _, retries := range admin.SortedKeys(due) {
+		a.Notice("retries that are not skipped: %d; to skip them too, run 'goddard offset skip %s %s'", due[retries], plan.Group, retries)
+	}
+	if mayWait {
+		a.Notice("messages that a pull consumer has failed still come again as retries, each after its delay; "+
+			"'goddard offset skip %s %s' skips those that are due, of all topics", plan.Group, protocol.RetryTopic(plan.Group))
+	}
+}
+
+// RemainingRetries returns which failed messages still come again after a plan that moves a group to the end of a topic.
+// due has the retries of a group that pops, by retry topic. mayWait is true if a pull consumer may get retries.
+// Errors are ignored, because the plan does not need the rights for these requests.
+func RemainingRetries(
+	ctx context.Context, a *admin.Conn, t admin.Target, plan *OffsetPlan, topic string,
+) (due map[string]int64, mayWait bool) {
 	group := plan.Group
-	due := map[string]int64{}
+	due = map[string]int64{}
 	var brokers []admin.Broker
 	for i := range plan.Changes {
 		if b := plan.Changes[i].Broker; !slices.Contains(brokers, b) {
@@ -80,19 +95,14 @@ func NoteRemainingRetries(ctx context.Context, a *admin.Conn, t admin.Target, pl
 			}
 		}
 	}
-	for _, retries := range admin.SortedKeys(due) {
-		a.Notice("retries that are not skipped: %d; to skip them too, run 'goddard offset skip %s %s'", due[retries], group, retries)
-	}
-
 	if !hasFailedMessages(ctx, a, t, brokers, group, topic) {
-		return
+		return due, false
 	}
 	members, _ := ReadMembers(ctx, a, t, group)
-	if members != nil && len(members.Clients) > 0 && (members.Type != protocol.ConsumePassively || members.Model == protocol.Broadcasting) {
-		return
+	if members == nil || len(members.Clients) == 0 {
+		return due, true
 	}
-	a.Notice("messages that a pull consumer has failed still come again as retries, each after its delay; "+
-		"'goddard offset skip %s %s' skips those that are due, of all topics", group, protocol.RetryTopic(group))
+	return due, members.Type == protocol.ConsumePassively && members.Model != protocol.Broadcasting
 }
 
 // hasFailedMessages reports whether retries of pull consumers may wait. They cannot be counted, because they wait among

@@ -31,12 +31,10 @@ type ResendJob struct {
 	Rate float64
 	// DryRun reports what would be sent, and sends nothing.
 	DryRun bool
-	// Command is set by the command line, see protocol.ResentRange.
-	Command bool
 	// Memory, if set, accounts for the messages that the job has read.
 	Memory Memory
-	// SkipResent, if set, reports whether to leave out a dead letter that was resent before. It may be called twice.
-	SkipResent func(*protocol.ResentRange) bool
+	// Again also sends the dead letters that were resent before. Otherwise they count as skipped.
+	Again bool
 
 	claims *claims
 }
@@ -132,7 +130,7 @@ type resending struct {
 // span sends the messages of one span. If there is an error, Next begins with the place to continue.
 func (r *resending) span(ctx context.Context, s *topicadmin.QueueSpan, report func(Resent) error) error {
 	next := s.First
-	sent := &resendLog{a: r.a, span: s, command: r.job.Command, due: time.Now().Add(storeEvery)}
+	sent := &resendLog{a: r.a, span: s, due: time.Now().Add(storeEvery)}
 	defer sent.store(ctx)
 	stop := func(err error) error {
 		r.summary.Next = append(r.summary.Next, s.At(next))
@@ -200,8 +198,7 @@ func (r *resending) skips(ctx context.Context, p topicadmin.Place) (bool, error)
 		return false, nil
 	}
 	marks, err := c.ensure(ctx)
-	earlier := marks.Find(p)
-	return earlier != nil && r.job.SkipResent != nil && r.job.SkipResent(earlier), err
+	return !r.job.Again && marks.Find(p) != nil, err
 }
 
 // pace waits until the next message may be sent.

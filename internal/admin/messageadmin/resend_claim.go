@@ -57,7 +57,7 @@ func (job *ResendJob) Claim(ctx context.Context, a *admin.Conn) error {
 		}
 		c := all.byBroker[s.Broker.Name]
 		if c == nil {
-			c = &claim{a: a, holder: rand.Text(), unreserved: job.DryRun, needsMarks: job.SkipResent != nil}
+			c = &claim{a: a, holder: rand.Text(), unreserved: job.DryRun, needsMarks: !job.Again}
 			all.byBroker[s.Broker.Name] = c
 		}
 		c.spans = append(c.spans, s)

@@ -83,7 +83,6 @@ const (
 type resendLog struct {
 	a       *admin.Conn
 	span    *topicadmin.QueueSpan
-	command bool // see protocol.ResentRange
 	unsaved protocol.Resends
 	due     time.Time
 }
@@ -94,7 +93,7 @@ func (l *resendLog) add(ctx context.Context, offset int64) {
 		return
 	}
 	now := time.Now()
-	l.unsaved.Add(protocol.ResentRange{QueueID: l.span.QueueID, First: offset, End: offset + 1, Time: now.UnixMilli(), Command: l.command})
+	l.unsaved.Add(protocol.ResentRange{QueueID: l.span.QueueID, First: offset, End: offset + 1, Time: now.UnixMilli()})
 	if l.unsaved.Limit(); now.After(l.due) {
 		l.store(ctx)
 	}

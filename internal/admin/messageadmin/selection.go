@@ -31,6 +31,10 @@ type Selection struct {
 	Key string // one of the message's keys
 	// Reason is a part of the failure reason, or its pattern.
 	Reason string
+	// Pattern selects exactly the failure reasons that errorpattern.Groups counts together with it.
+	Pattern string
+	// NoReason selects the messages without a failure reason.
+	NoReason bool
 	// Text is a part of the body, or of what Decode returns for the body, also behind JSON escapes. Decode may be nil.
 	Text   string
 	Decode func(body []byte) []byte
@@ -45,6 +49,8 @@ func (sel *Selection) Matches(m *Stored) bool {
 		(sel.Key == "" || slices.Contains(m.Keys(), sel.Key)) &&
 		(sel.Skip == nil || !sel.Skip(m.Place())) &&
 		errorpattern.Matches(m.FailureReason(), sel.Reason) &&
+		(sel.Pattern == "" || errorpattern.Same(m.FailureReason(), sel.Pattern)) &&
+		(!sel.NoReason || m.FailureReason() == "") &&
 		(sel.Text == "" || sel.matchesText(m))
 }
 

@@ -52,7 +52,7 @@ func (c *Checker) history(ctx context.Context, topic string, before, changed Con
 	if !lost {
 		return nil
 	}
-	return Warnings{{History, say("topic %s has tiered history that has not expired, and becomes unreadable in the queues that are removed: save it first with 'goddard topic export'", topic)}}
+	return Warnings{{History, Say("topic %s has tiered history that has not expired, and becomes unreadable in the queues that are removed: save it first with 'goddard topic export'", topic)}}
 }
 
 // QueueRemoval is QueueChanges for changes that also remove the queues for readers, when they are consumed.

@@ -69,11 +69,11 @@ func (c *Costs) With(known Warnings) Warnings {
 	for _, l := range c.Lowered {
 		switch {
 		case l.Limit == protocol.LimitTransactions:
-			all = append(all, Warning{Transactions, say("all regular checks of an undecided transaction together take only %s", l.To)})
+			all = append(all, Warning{Transactions, Say("all regular checks of an undecided transaction together take only %s", l.To)})
 		case l.Limit == protocol.LimitLite:
-			all = append(all, Warning{LiteExpiry, say("topic %s: a lite topic is deleted after %s without a new message, whether or not it was consumed", l.Topic, l.To)})
+			all = append(all, Warning{LiteExpiry, Say("topic %s: a lite topic is deleted after %s without a new message, whether or not it was consumed", l.Topic, l.To)})
 		case l.Limit == protocol.LimitTime && all.First(Retention) == nil:
-			all = append(all, Warning{Retention, say("brokers delete messages that are older than %s, whether or not they were consumed", l.To)})
+			all = append(all, Warning{Retention, Say("brokers delete messages that are older than %s, whether or not they were consumed", l.To)})
 		}
 	}
 	return slices.Concat(all, c.backlogs(), c.differentFilters())
@@ -87,18 +87,28 @@ func (c *Costs) losses() (all Warnings) {
 	}
 	groups, others := c.WorstGroups()
 	for _, group := range groups {
-		all = append(all, Warning{kind, say("group %s loses %s", group, unreadMessages(c.Unread[group]))})
+		all = append(all, Warning{kind, GroupLoses(group, c.Unread[group])})
 	}
 	if others > 0 {
-		all = append(all, Warning{kind, say("further groups that lose unread messages: %d", others)})
+		all = append(all, Warning{kind, Say("further groups that lose unread messages: %d", others)})
 	}
 	if c.Transactions > 0 {
-		all = append(all, Warning{kind, say("undecided transactions that are given up: %d", c.Transactions)})
+		all = append(all, Warning{kind, GivenUp(c.Transactions)})
 	}
 	if tooLow := c.TooLow(); len(tooLow) > 0 && !c.Loses() {
-		all = append(all, Warning{kind, say("a limit of %s is below the safe minimum of %s, and will remove unread messages", tooLow[0].To, tooLow[0].Floor)})
+		all = append(all, Warning{kind, Say("a limit of %s is below the safe minimum of %s, and will remove unread messages", tooLow[0].To, tooLow[0].Floor)})
 	}
 	return all
+}
+
+// GroupLoses returns the sentence about unread messages that a change takes from a group.
+func GroupLoses(group string, unread int64) Text {
+	return Say("group %s loses %s", group, UnreadMessages(unread))
+}
+
+// GivenUp returns the sentence about undecided transactions that a change ends.
+func GivenUp(transactions int64) Text {
+	return Say("undecided transactions that are given up: %d", transactions)
 }
 
 // Refusal returns an error if a broker would refuse the change unless it is forced. A tool that stops here keeps the other

@@ -18,7 +18,7 @@ func TestForbiddenOrUnsupportedCheckIsNoFailure(t *testing.T) {
 		{Code: protocol.SystemError, Remark: "org.apache.rocketmq.acl.common.AclException: no admin"}: false,
 		{Code: protocol.SystemError, Remark: "disk fault"}:                                            true,
 	} {
-		if got := isFailure(&admin.PartialError{Errs: []error{&response}}); got != want {
+		if got := IsFailure(&admin.PartialError{Errs: []error{&response}}); got != want {
 			t.Errorf("%+v: got %t, want %t", response, got, want)
 		}
 	}

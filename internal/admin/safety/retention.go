@@ -18,17 +18,16 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Settings returns the warnings about new values of broker settings.
-func Settings(ctx context.Context, a *admin.Conn, t admin.Target, values map[string]string) (Warnings, error) {
-	lowered, err := storageLimits(ctx, a, t, values)
-	return Assess(ctx, a, t, &protocol.ProposedChange{Settings: withoutSecrets(values)}).With(lowered), err
+// SettingsCosts returns the Costs of new values of broker settings.
+func SettingsCosts(ctx context.Context, a *admin.Conn, t admin.Target, values map[string]string) *Costs {
+	return Assess(ctx, a, t, &protocol.ProposedChange{Settings: values})
 }
 
 // refusalLevel is the setting with the disk usage above which brokers refuse sends.
 const refusalLevel = "diskSpaceWarningLevelRatio"
 
-// storageLimits returns a warning for each of config.StorageLimits that is lowered, and for a lower refusalLevel.
-func storageLimits(ctx context.Context, a *admin.Conn, t admin.Target, values map[string]string) (Warnings, error) {
+// StorageLimits returns a warning for each of config.StorageLimits that is lowered, and for a lower refusalLevel.
+func StorageLimits(ctx context.Context, a *admin.Conn, t admin.Target, values map[string]string) (Warnings, error) {
 	isSet := func(key string) bool { return values[key] != "" }
 	if !isSet(refusalLevel) && !slices.ContainsFunc(config.StorageLimits, isSet) {
 		return nil, nil
@@ -59,11 +58,11 @@ func LoweredSetting(key string, running []map[string]string, values map[string]s
 		case !lowers(key, old[key], values[key]):
 		case key == refusalLevel:
 			if level := usedRefusalLevel(values[key]); level < usedRefusalLevel(old[key]) {
-				return &Warning{Sends, say("with %s=%s instead of %s, brokers refuse all sends while their disk is more than %d %% full",
+				return &Warning{Sends, Say("with %s=%s instead of %s, brokers refuse all sends while their disk is more than %d %% full",
 					key, values[key], old[key], level)}
 			}
 		case key == "diskSpaceCleanForciblyRatio" && holdsUnread(old, values):
-			mild = &Warning{Retention, say("with %s=%s instead of %s, brokers soon delete older messages, except unexpired ones that a group holds",
+			mild = &Warning{Retention, Say("with %s=%s instead of %s, brokers soon delete older messages, except unexpired ones that a group holds",
 				key, values[key], old[key])}
 		default:
 			return StorageLimit(key, old[key], values[key])
@@ -93,9 +92,9 @@ func StorageLimit(key, old, value string) *Warning {
 		return nil
 	}
 	if key != "fileReservedTime" { // Only a chosen time is a promise to delete. Otherwise, held messages stay while they fit.
-		return &Warning{Retention, say("with %s=%s instead of %s, brokers soon delete older messages, and may delete unread ones too", key, value, old)}
+		return &Warning{Retention, Say("with %s=%s instead of %s, brokers soon delete older messages, and may delete unread ones too", key, value, old)}
 	}
-	return &Warning{Retention, say("with %s=%s instead of %s, brokers soon delete older messages, whether or not they were consumed", key, value, old)}
+	return &Warning{Retention, Say("with %s=%s instead of %s, brokers soon delete older messages, whether or not they were consumed", key, value, old)}
 }
 
 // lowers reports whether a new value of a limit is lower. fileReservedBytes=0 means no limit.
@@ -121,8 +120,8 @@ func (c *Checker) retention(before, changed Configs) Warnings {
 		for _, s := range c.settings() {
 			general := s.Values["fileReservedTime"]
 			if next := retentionHours(cfg, cmp.Or(c.Settings["fileReservedTime"], general)); s.Values["brokerName"] == broker && next < retentionHours(old, general) {
-				return Warnings{{Retention, say("topic %s: with these attributes, brokers soon delete its messages that are older than %s, whether or not they were consumed",
-					cfg.TopicName, counted(next, say("1 hour"), say("%d hours", next)))}}
+				return Warnings{{Retention, Say("topic %s: with these attributes, brokers soon delete its messages that are older than %s, whether or not they were consumed",
+					cfg.TopicName, counted(next, Say("1 hour"), Say("%d hours", next)))}}
 			}
 		}
 	}
@@ -157,7 +156,7 @@ func (c *Checker) tier(before, changed Configs) Warnings {
 			}
 		}
 		if len(without) > 0 {
-			return Warnings{{NoTier, say("tieredStoreURL is not set at %s: until it is, no log file with messages of topic %s is removed there", strings.Join(without, ", "), cfg.TopicName)}}
+			return Warnings{{NoTier, Say("tieredStoreURL is not set at %s: until it is, no log file with messages of topic %s is removed there", strings.Join(without, ", "), cfg.TopicName)}}
 		}
 	}
 	return nil

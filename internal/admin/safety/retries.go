@@ -45,7 +45,7 @@ func SettingRetryLimits(groups ...*protocol.SubscriptionGroupConfig) Warnings {
 	if !slices.ContainsFunc(groups, isSet) {
 		return nil
 	}
-	text := say("a group's limit of retries does not apply to the classic push consumers of Java and rocketmq-client-go: their own maxReconsumeTimes decides")
+	text := Say("a group's limit of retries does not apply to the classic push consumers of Java and rocketmq-client-go: their own maxReconsumeTimes decides")
 	return Warnings{{Retries, text}}
 }
 
@@ -61,7 +61,7 @@ func IgnoredRetryLimit(cfg *protocol.SubscriptionGroupConfig, members *groupadmi
 	if len(ids) == 0 {
 		return nil
 	}
-	text := say("the limit of retries of group %s does not apply to %s: a classic push consumer's own maxReconsumeTimes decides",
+	text := Say("the limit of retries of group %s does not apply to %s: a classic push consumer's own maxReconsumeTimes decides",
 		cfg.GroupName, admin.FirstOf(ids))
 	return Warnings{{Retries, text}}
 }

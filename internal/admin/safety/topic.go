@@ -62,10 +62,10 @@ func (c *Checker) TopicWithoutCosts(ctx context.Context, topic string, before, c
 	return append(warnings, c.uncheckedSettings(changed)...)
 }
 
-// TopicUpdate returns the warnings about topicadmin.UpdateTopic with the same arguments.
-func TopicUpdate(ctx context.Context, a *admin.Conn, t admin.Target, topic string, updates Configs) Warnings {
+// TopicUpdate checks topicadmin.UpdateTopic with the same arguments. Costs.With combines the two results.
+func TopicUpdate(ctx context.Context, a *admin.Conn, t admin.Target, topic string, updates Configs) (*Costs, Warnings) {
 	if len(updates) == 0 {
-		return nil
+		return new(Costs), nil
 	}
 	before, err := topicadmin.TopicConfigsToChange(ctx, a, admin.Target{Cluster: t.Cluster}, topic)
 	if err != nil && len(before) == 0 && !t.IsWhole() {
@@ -76,11 +76,12 @@ func TopicUpdate(ctx context.Context, a *admin.Conn, t admin.Target, topic strin
 		changed[broker] = topicadmin.WithChanges(cfg, cmp.Or(before[broker], &protocol.TopicConfig{}).Attributes)
 	}
 	unknown := uncheckedAt(changed, err, func(broker string) bool { return before[broker] != nil })
-	return append(NewChecker(ctx, a, t).Topic(ctx, topic, before, changed), unknown...)
+	costs := TopicCosts(ctx, a, t, map[string]Configs{topic: before}, map[string]Configs{topic: changed}, nil)
+	return costs, append(NewChecker(ctx, a, t).TopicWithoutCosts(ctx, topic, before, changed), unknown...)
 }
 
-// TopicSet returns the warnings about topicadmin.SetTopic with the same arguments.
-func TopicSet(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.TopicConfig) Warnings {
+// TopicSet is like TopicUpdate, for topicadmin.SetTopic.
+func TopicSet(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.TopicConfig) (*Costs, Warnings) {
 	masters, _ := a.Masters(ctx, t) // without them, the change itself fails
 	updates := Configs{}
 	for _, b := range masters {
@@ -92,7 +93,8 @@ func TopicSet(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.
 // TopicCreation returns the warnings about topicadmin.CreateTopic with the same arguments.
 func TopicCreation(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.TopicConfig) Warnings {
 	if !t.IsWhole() { // other broker groups may have the topic
-		return TopicSet(ctx, a, t, cfg)
+		costs, known := TopicSet(ctx, a, t, cfg)
+		return costs.With(known)
 	}
 	return NewChecker(ctx, a, t).Topic(ctx, cfg.TopicName, nil, Configs{"": topicadmin.WithChanges(cfg, nil)})
 }
@@ -114,7 +116,7 @@ func unreadable(changed Configs) Warnings {
 	for _, broker := range admin.SortedKeys(changed) {
 		cfg := changed[broker]
 		if read, write := cfg.ReadQueueNums, cfg.WriteQueueNums; protocol.CanWrite(cfg.Perm) && read < write {
-			return Warnings{{Unreadable, say("nobody could read the messages in %d of %d queues", write-read, write)}}
+			return Warnings{{Unreadable, Say("nobody could read the messages in %d of %d queues", write-read, write)}}
 		}
 	}
 	return nil
@@ -125,18 +127,18 @@ func Readable(cfg *protocol.TopicConfig) Warnings {
 	if cfg.WriteQueueNums <= cfg.ReadQueueNums && cfg.ReadQueueNums != 0 {
 		return nil
 	}
-	return Warnings{{Unreadable, say("topic %s: nobody could read its messages with %d queues for reading and %d for writing", cfg.TopicName, cfg.ReadQueueNums, cfg.WriteQueueNums)}}
+	return Warnings{{Unreadable, Say("topic %s: nobody could read its messages with %d queues for reading and %d for writing", cfg.TopicName, cfg.ReadQueueNums, cfg.WriteQueueNums)}}
 }
 
 func (c *Checker) removedQueues(ctx context.Context, topic string, before, changed Configs) Warnings {
 	messages, queues, err := unreadInRemoved(ctx, c.a, c.target, topic, before, changed)
 	if err != nil {
-		return Warnings{{Unread, say("cannot check the removed queues for unread messages (%s)", err)}}
+		return Warnings{{Unread, Say("cannot check the removed queues for unread messages (%s)", err)}}
 	}
 	if messages == 0 {
 		return nil
 	}
-	return Warnings{{Unread, say("%s in %s of topic %s would be lost", unreadMessages(messages), counted(queues, say("1 queue"), say("%d queues", queues)), topic)}}
+	return Warnings{{Unread, Say("%s in %s of topic %s would be lost", UnreadMessages(messages), counted(queues, Say("1 queue"), Say("%d queues", queues)), topic)}}
 }
 
 // RemovedQueues says what becomes of the unread messages in the queues that an update removes. The update must be
@@ -145,18 +147,18 @@ func RemovedQueues(ctx context.Context, a *admin.Conn, t admin.Target, topic str
 	messages, _, err := unreadInRemoved(ctx, a, t, topic, before, changed)
 	switch {
 	case err != nil:
-		return Warnings{{Queues, say("cannot check the removed queues for unread messages (%s)", err)}}
+		return Warnings{{Queues, Say("cannot check the removed queues for unread messages (%s)", err)}}
 	case messages == 0:
 		return nil
 	case !forced:
-		return Warnings{{Queues, say("topic %s: the removed queues have %s, and stay readable until they are consumed", topic, unreadMessages(messages))}}
+		return Warnings{{Queues, Say("topic %s: the removed queues have %s, and stay readable until they are consumed", topic, UnreadMessages(messages))}}
 	}
 	var readable int32
 	for _, old := range before {
 		readable = max(readable, old.ReadQueueNums)
 	}
-	return Warnings{{Queues, say("topic %s: the change hides %s. To undo that, run 'goddard topic update %s --read-queues %d'",
-		topic, unreadMessages(messages), topic, readable)}}
+	return Warnings{{Queues, Say("topic %s: the change hides %s. To undo that, run 'goddard topic update %s --read-queues %d'",
+		topic, UnreadMessages(messages), topic, readable)}}
 }
 
 // unreadInRemoved counts the unread messages in the readable queues that a change removes, and the queues that have some.
@@ -196,20 +198,20 @@ func (c *Checker) reordered(ctx context.Context, before, after Configs) Warnings
 		if partial, ok := errors.AsType[*admin.PartialError](err); ok && len(partial.Done) > 0 {
 			err = nil // a group reads at all brokers of a topic, so one answer is enough
 		}
-		if isFailure(orderErr) {
+		if IsFailure(orderErr) {
 			err = orderErr
 		}
 		failed = unchecked(err)
 		var text Text
 		switch why {
 		case attr.KeysOrdered:
-			text = say("topic %s is ordered, and with other queues for writing, its keys go to other queues", cfg.TopicName)
+			text = Say("topic %s is ordered, and with other queues for writing, its keys go to other queues", cfg.TopicName)
 		case attr.KeysReadInOrder:
-			text = say("topic %s is read by an orderly group, and with other queues for writing, its keys go to other queues", cfg.TopicName)
+			text = Say("topic %s is read by an orderly group, and with other queues for writing, its keys go to other queues", cfg.TopicName)
 		default: // the functions compacted and duplicates name the other effects
 			continue
 		}
-		return Warnings{{Order, text.and(say(". New messages can overtake those with the same key that are not consumed yet"))}}
+		return Warnings{{Order, text.and(Say(". New messages can overtake those with the same key that are not consumed yet"))}}
 	}
 	return failed
 }

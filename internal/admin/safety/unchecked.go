@@ -25,17 +25,22 @@ func (all Warnings) Incomplete() error {
 
 // unchecked returns a warning if a request for the facts of a rule has failed.
 func unchecked(err error) Warnings {
-	if !isFailure(err) {
+	if !IsFailure(err) {
 		return nil
 	}
-	return Warnings{{Unchecked, say("the consequences of the change cannot be checked (%s)", err)}}
+	return Warnings{CannotCheck(err)}
 }
 
-// isFailure reports whether another attempt could get the facts. That is not so if the user lacks the right to read
+// CannotCheck returns the warning about a request for facts that has failed.
+func CannotCheck(err error) Warning {
+	return Warning{Unchecked, Say("the consequences of the change cannot be checked (%s)", err)}
+}
+
+// IsFailure reports whether another attempt could get the facts. That is not so if the user lacks the right to read
 // them, if the server does not know the request, or if the topic does not exist.
-func isFailure(err error) bool {
+func IsFailure(err error) bool {
 	if partial, ok := errors.AsType[*admin.PartialError](err); ok {
-		return slices.ContainsFunc(partial.Errs, isFailure)
+		return slices.ContainsFunc(partial.Errs, IsFailure)
 	}
 	if errors.Is(err, protocol.ErrACLException) {
 		return false // Java brokers with plain_acl.yml report a missing right as SYSTEM_ERROR, with this exception.

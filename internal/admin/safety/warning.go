@@ -37,7 +37,8 @@ type Text struct {
 	args   []any
 }
 
-func say(format string, args ...any) Text { return Text{format, args} }
+// Say returns a text with a format like that of fmt.Sprintf. The console needs a translation of each format.
+func Say(format string, args ...any) Text { return Text{format, args} }
 
 // In returns the text in the language of a function like fmt.Sprintf.
 func (t Text) In(translate func(format string, args ...any) string) string {
@@ -62,8 +63,9 @@ func counted(n int64, one, many Text) Text {
 	return many
 }
 
-func unreadMessages(n int64) Text {
-	return counted(n, say("1 unread message"), say("%d unread messages", n))
+// UnreadMessages returns a number with its noun.
+func UnreadMessages(n int64) Text {
+	return counted(n, Say("1 unread message"), Say("%d unread messages", n))
 }
 
 // Warning is a consequence of a change that the user should know.

@@ -5,7 +5,6 @@ package clustercmd
 
 import (
 	"bufio"
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -15,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/cli/command"
@@ -27,7 +27,8 @@ import (
 // applyFlags holds the flags of the command cluster apply.
 type applyFlags struct {
 	command.ClusterFlags
-	dryRun, force bool
+	confirm command.Confirmation
+	dryRun  bool
 }
 
 func newClusterApply() *cobra.Command {
@@ -60,8 +61,8 @@ func newClusterApply() *cobra.Command {
 	}
 	f.AddWithoutBroker(cmd, "text", "json")
 	command.DryRunFlag(cmd, &f.dryRun)
-	cmd.Flags().BoolVar(&f.force, "force", false, "also make changes that lose messages")
-	cmd.Flags().BoolVarP(&f.force, "yes", "y", false, "the same as --force")
+	cmd.Flags().BoolVar(&f.confirm.Yes, "force", false, "also make changes that lose messages")
+	cmd.Flags().BoolVarP(&f.confirm.Yes, "yes", "y", false, "the same as --force")
 	return cmd
 }
 
@@ -73,7 +74,7 @@ func readDefinitions(cmd *cobra.Command, path string) (*definitions.File, error)
 }
 
 func (f *applyFlags) run(cmd *cobra.Command, path string) error {
-	ctx := admin.Force(cmd.Context(), f.force)
+	ctx := cmd.Context()
 	file, err := readDefinitions(cmd, path)
 	if err != nil {
 		return err
@@ -95,20 +96,9 @@ func (f *applyFlags) run(cmd *cobra.Command, path string) error {
 	if err != nil {
 		return err
 	}
-	warnings, losses := f.check(ctx, a, old, plan)
-	if len(plan.Changes) > 0 { // with losses only to be checked: --force is no remedy for an invalid value
-		err := clusteradmin.ApplyDefinitions(ctx, a, f.Target, old, &plan.Definitions, f.dryRun || len(losses) > 0)
-		if refused, ok := errors.AsType[*clusteradmin.RefusedError](err); ok {
-			return plan.Refused(refused)
-		}
-		if err != nil && (len(losses) == 0 || !errors.Is(err, protocol.ErrWouldLose)) {
-			return err
-		}
+	if err := f.define(cmd, a, old, plan); err != nil {
+		return err
 	}
-	if len(losses) > 0 {
-		return losses
-	}
-	warnings.Notify(a)
 	for line := range strings.Lines(users.Warnings.In(path)) {
 		a.Notice("%s", strings.TrimSpace(line))
 	}
@@ -124,57 +114,49 @@ func (f *applyFlags) run(cmd *cobra.Command, path string) error {
 	return f.print(cmd, old, plan)
 }
 
-// check returns the warnings about a plan and, unless --force is given, the changes that would lose messages.
-func (f *applyFlags) check(ctx context.Context, a *admin.Conn, old *clusteradmin.Defined, plan *definitions.Plan) (all safety.Warnings, losses definitions.Faults) {
-	changed := map[string]safety.Configs{}
-	for _, t := range plan.Topics {
-		changed[t.Config.TopicName] = safety.Configs{}
-		for _, b := range t.Brokers {
-			changed[t.Config.TopicName][b] = t.Config
+// define applies the settings, topics and groups of a file, or with --dry-run checks them.
+func (f *applyFlags) define(cmd *cobra.Command, a *admin.Conn, old *clusteradmin.Defined, file *definitions.Plan) error {
+	if len(file.Changes) == 0 {
+		return nil
+	}
+	define := &change.Define{Old: old, New: &file.Definitions}
+	plan, err := f.confirm.Plan(cmd, a, f.Target, define)
+	if err != nil {
+		return err
+	}
+	unconfirmed := plan.Check()
+	if f.dryRun || unconfirmed != nil { // An invalid value comes first, because --force is no remedy for it.
+		err = define.Try(cmd.Context(), plan)
+	} else {
+		_, err = plan.Apply(cmd.Context())
+	}
+	if refused, ok := errors.AsType[*clusteradmin.RefusedError](err); ok {
+		return file.Refused(refused)
+	}
+	objects := unconfirmed != nil && len(define.Objections) > 0
+	if err != nil && (!objects || !errors.Is(err, protocol.ErrWouldLose)) {
+		return err
+	}
+	if objects {
+		return faultsOf(file, define.Objections)
+	}
+	if unconfirmed != nil {
+		return fmt.Errorf("%w: this needs --force", unconfirmed)
+	}
+	plan.Costs().Without(change.Objected).Notify(a)
+	return nil
+}
+
+// faultsOf returns the objections with their lines in the file.
+func faultsOf(file *definitions.Plan, objections []change.Objection) (faults definitions.Faults) {
+	for _, o := range objections {
+		text := o.String() + ": this needs --force"
+		if o.Kind == safety.Unread || o.Kind == safety.Unchecked {
+			text = command.RefuseLoss(safety.Warnings{o.Warning}).Error()
 		}
+		faults = append(faults, definitions.Fault{Line: file.Line(o.What, o.Name), Text: text})
 	}
-	costs := safety.TopicCosts(ctx, a, f.Target, old.Topics, changed, plan.Settings)
-	lossy := []safety.Kind{safety.Unreadable, safety.LastValues, safety.Unchecked}
-	if !costs.Guarded { // otherwise the brokers decide, when they check the definitions
-		lossy = append(lossy, safety.Unread, safety.Retention)
-	}
-	add := func(kind, name string, warnings ...safety.Warning) {
-		all = append(all, safety.Warnings(warnings).Without(lossy...)...)
-		w := safety.Warnings(warnings).First(lossy...)
-		if w == nil || f.force {
-			return
-		}
-		text := w.String() + ": this needs --force"
-		if w.Kind == safety.Unread || w.Kind == safety.Unchecked {
-			text = command.RefuseLoss(warnings).Error()
-		}
-		losses = append(losses, definitions.Fault{Line: plan.Line(kind, name), Text: text})
-	}
-	var running []map[string]string
-	for _, b := range old.Brokers {
-		running = append(running, old.Running[b])
-	}
-	for _, key := range safety.LimitSettings() {
-		if w := safety.LoweredSetting(key, running, plan.Settings); w != nil && len(old.Topics) > 0 {
-			add("setting", key, *w)
-		}
-	}
-	checker := safety.NewChecker(ctx, a, f.Target)
-	checker.Settings = plan.Settings
-	for _, t := range plan.Topics {
-		name := t.Config.TopicName
-		warnings := checker.TopicWithoutCosts(ctx, name, old.Topics[name], changed[name])
-		add("topic", name, append(safety.Readable(t.Config), warnings...)...)
-	}
-	var limited []*protocol.SubscriptionGroupConfig
-	for _, g := range plan.Groups {
-		limited = append(limited, g.Config)
-	}
-	all = costs.With(append(all, safety.SettingRetryLimits(limited...)...))
-	if !costs.Guarded { // --force has accepted these
-		all = all.Without(safety.Retention)
-	}
-	return all, losses
+	return faults
 }
 
 func (f *applyFlags) print(cmd *cobra.Command, old *clusteradmin.Defined, plan *definitions.Plan) error {

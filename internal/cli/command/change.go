@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/cli/render"
 )
@@ -66,13 +67,16 @@ func ReportDone(cmd *cobra.Command, output, what, name string, done []admin.Brok
 	return nil
 }
 
-// UpdateAt changes something at the brokers in configs and returns them, sorted, or with dryRun only returns them. done describes what happened.
-func UpdateAt[C any](ctx context.Context, a *admin.Conn, configs map[string]C, dryRun bool, change func() ([]admin.Broker, error)) (at []admin.Broker, done string, err error) {
-	if dryRun && len(configs) > 0 {
-		at, err = a.Masters(ctx, admin.AllClusters)
+// Update applies the plan of new settings, which configs has by broker group. It returns the changed brokers, sorted,
+// and the word for ReportDone. With dryRun, it returns those that would be changed.
+func Update[C any](
+	ctx context.Context, plan *change.Plan, configs map[string]C, dryRun bool,
+) (at []admin.Broker, done string, err error) {
+	if dryRun {
+		at, err = plan.Admin.Masters(ctx, admin.AllClusters)
 		return slices.DeleteFunc(at, func(b admin.Broker) bool { _, has := configs[b.Name]; return !has }), "would be updated", err
 	}
-	at, err = change()
+	at, err = plan.Apply(ctx)
 	slices.SortFunc(at, func(a, b admin.Broker) int { return cmp.Compare(a.Name, b.Name) })
 	return at, "updated", err
 }

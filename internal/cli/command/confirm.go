@@ -4,7 +4,6 @@
 package command
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/cli/render"
 )
@@ -22,12 +22,19 @@ import (
 var errDeclined = errors.New("nothing was changed")
 
 // Confirmation is a question to the user before a change that cannot be undone. Without a terminal, as in scripts,
-// there is no question.
+// there is no question: a change that loses messages then needs --yes, and any other is made.
 type Confirmation struct{ Yes bool }
 
+// AddTo adds --yes to a command that loses no messages, or only those that another flag gives up.
 func (c *Confirmation) AddTo(cmd *cobra.Command) {
 	cmd.Flags().BoolVarP(&c.Yes, "yes", "y", false,
 		"do not ask for confirmation; without a terminal, the command never asks")
+}
+
+// AddForLoss adds --yes to a command that can lose messages.
+func (c *Confirmation) AddForLoss(cmd *cobra.Command) {
+	cmd.Flags().BoolVarP(&c.Yes, "yes", "y", false,
+		"do not ask for confirmation; without a terminal, this is needed if messages would be lost")
 }
 
 // AddForcing adds --yes and --force, which mean the same, to a command whose change can remove unread messages.
@@ -36,27 +43,84 @@ func (c *Confirmation) AddForcing(cmd *cobra.Command, usage string) {
 	cmd.Flags().BoolVarP(&c.Yes, "yes", "y", false, "do not ask for confirmation, and force the change like --force")
 }
 
-// Approve decides about a change that lowers a limit. On a terminal, it asks if the warnings are about a loss. It returns
-// the context for the change, and the warnings that the user has not seen yet.
-func (c *Confirmation) Approve(cmd *cobra.Command, warnings safety.Warnings) (context.Context, safety.Warnings, error) {
-	refusal := warnings.Refusal()
-	loss := warnings.First(safety.Refused, safety.Loss, safety.Retention, safety.LiteExpiry, safety.Transactions, safety.Sends, safety.Stall)
-	switch {
-	case c.Yes:
-		return admin.Force(cmd.Context(), true), warnings, nil
-	case loss != nil && c.Needed(cmd):
-		return admin.Force(cmd.Context(), refusal != nil), nil, c.AskDespite(cmd, warnings, "Change it?")
-	case refusal != nil:
-		return nil, nil, fmt.Errorf("%w. To make it anyway, repeat '%s' with --force", refusal, cmd.CommandPath())
+// Plan returns the plan of a change, with the answer that the flags give.
+func (c *Confirmation) Plan(cmd *cobra.Command, a *admin.Conn, t admin.Target, what change.Change) (*change.Plan, error) {
+	var answer change.Answer
+	if c.Yes {
+		answer = change.Yes
 	}
-	return cmd.Context(), warnings, nil
+	return change.Make(cmd.Context(), a, t, what, answer)
 }
 
-// WarnWithoutTerminal prints the warnings about a deletion that a script makes without --yes.
-func WarnWithoutTerminal(cmd *cobra.Command, warnings safety.Warnings) {
-	for _, w := range warnings {
-		cmd.PrintErrf("goddard: %s; there is no terminal to ask for confirmation, and --yes hides this warning\n", w)
+// Settle returns nil if a plan may be applied. On a terminal, it asks the question, and asks again while the change
+// would lose more than the user has seen. It returns the costs that it has not shown.
+func (c *Confirmation) Settle(cmd *cobra.Command, plan *change.Plan, question string) (unseen safety.Warnings, err error) {
+	if !c.Needed(cmd) || !plan.WorthQuestion() {
+		if err := plan.Check(); err != nil {
+			return nil, needsYes(cmd, err)
+		}
+		return plan.Costs(), nil
 	}
+	for plan.WorthQuestion() {
+		if plan.Repeats() {
+			cmd.PrintErrln("goddard: the consequences have changed meanwhile")
+		}
+		if err := printPlan(cmd.ErrOrStderr(), plan); err != nil {
+			return nil, err
+		}
+		if err := c.Ask(cmd, question); err != nil {
+			return nil, err
+		}
+		if err := plan.Accept(cmd.Context()); err != nil {
+			return nil, err
+		}
+	}
+	return nil, nil
+}
+
+// Require is for a loss that has no plan. It asks the question on a terminal, and otherwise fails without --yes.
+func (c *Confirmation) Require(cmd *cobra.Command, question string) error {
+	switch {
+	case c.Yes:
+		return nil
+	case c.Needed(cmd):
+		return c.Ask(cmd, question)
+	}
+	return needsYes(cmd, fmt.Errorf("%w, because there is no terminal to ask %q", errDeclined, question))
+}
+
+// needsYes adds the remedy to the refusal of a change.
+func needsYes(cmd *cobra.Command, err error) error {
+	flag := "--yes"
+	if cmd.Flags().Lookup("force") != nil {
+		flag = "--force"
+	}
+	return fmt.Errorf("%w. To make the change anyway, repeat '%s' with %s", err, cmd.CommandPath(), flag)
+}
+
+// printPlan prints one line for each consequence of a plan, the losses first.
+func printPlan(w io.Writer, plan *change.Plan) error {
+	var texts []safety.Text
+	for _, item := range slices.Concat(plan.Lost, plan.Effects, plan.Stays) {
+		texts = append(texts, item.Sentence())
+	}
+	for _, warning := range plan.Remarks() {
+		texts = append(texts, warning.Text)
+	}
+	for _, text := range texts {
+		if _, err := render.Fprintf(w, "  %s\n", text.String()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Preview prints the plan of a dry run, after the lines for the brokers. Beside JSON, it goes to standard error.
+func Preview(cmd *cobra.Command, output string, plan *change.Plan) error {
+	if output == "json" {
+		return printPlan(cmd.ErrOrStderr(), plan)
+	}
+	return printPlan(cmd.OutOrStdout(), plan)
 }
 
 // DryRunFlag adds --dry-run to a command that changes something.
@@ -103,24 +167,7 @@ func readLine(in io.Reader) (string, error) {
 	}
 }
 
-// AskDespite asks a question if there are warnings, and shows them before it.
-func (c *Confirmation) AskDespite(cmd *cobra.Command, warnings safety.Warnings, question string) error {
-	if len(warnings) == 0 {
-		return nil
-	}
-	for _, w := range warnings {
-		if w.Kind == safety.Stall { // These can be too many for one line.
-			_, _ = render.Fprintf(cmd.ErrOrStderr(), "goddard: %s\n", w.String())
-		}
-	}
-	for _, w := range slices.Backward(warnings.Without(safety.Stall)) {
-		text := w.String()
-		question = strings.ToUpper(text[:1]) + text[1:] + ". " + question
-	}
-	return c.Ask(cmd, question)
-}
-
-// Insist is ask for a change that can lose messages: without an answer, as in a script, it needs --yes.
+// Insist is like Require, but also reads the answer from a pipe.
 func (c *Confirmation) Insist(cmd *cobra.Command, question string) error {
 	if c.Yes {
 		return nil

@@ -5,16 +5,14 @@ package groupcmd
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
-	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/cli/command"
-	"github.com/goddard-mq/goddard/internal/cli/render"
 )
 
 func newGroupDelete() *cobra.Command {
@@ -28,7 +26,7 @@ func newGroupDelete() *cobra.Command {
 			"letters remain; use 'goddard topic delete %DLQ%GROUP' to delete them.\n\n" +
 			"If a member is still connected, the group is auto-created again at its next heartbeat\n" +
 			"(autoCreateSubscriptionGroup). On a terminal, the command asks for confirmation if the group has\n" +
-			"members or lag. Without a terminal, it prints a warning and deletes the group.\n\n" +
+			"members, or would lose unread messages or retries. Without a terminal, such a loss needs --yes.\n\n" +
 			"The unread messages and retries of a lane go to its base group. If the base cannot take them, or a\n" +
 			"broker group is down, the deletion is refused. With --drain, the lane gets no new messages, and the\n" +
 			"command deletes it when it has finished the others. You can interrupt and repeat that command.\n" +
@@ -41,68 +39,59 @@ func newGroupDelete() *cobra.Command {
 			defer done()
 			var errs []error
 			for _, group := range groups {
-				if dryRun {
-					errs = append(errs, f.Explain(previewGroupDelete(cmd, a, &f, group)))
-					continue
+				if drain && !dryRun {
+					if err := groupadmin.DrainLane(cmd.Context(), a, f.Target, group); err != nil {
+						errs = append(errs, f.Explain(err))
+						continue
+					}
+					confirm.Yes = true // The lane has nothing left to lose.
 				}
-				if drain {
-					err = groupadmin.DrainLane(cmd.Context(), a, f.Target, group)
-				} else {
-					err = confirmGroup(cmd, a, &f, &confirm, group)
-				}
-				if err != nil {
-					errs = append(errs, f.Explain(err))
-					continue
-				}
-				brokers, err := groupadmin.DeleteGroup(cmd.Context(), a, f.Target, group, !keepOffsets)
-				errs = append(errs, command.ReportDone(cmd, f.Output.Value, "deleted", group, brokers, ""), f.Explain(err))
+				deletion := &change.DeleteGroup{Group: group, Offsets: !keepOffsets}
+				errs = append(errs, f.Explain(deleteGroup(cmd, a, &f, &confirm, deletion, dryRun)))
 			}
 			return command.WithRights(errors.Join(errs...), DeleteRights)
 		},
 	}
 	f.AddTo(cmd)
-	confirm.AddTo(cmd)
+	confirm.AddForLoss(cmd)
 	command.DryRunFlag(cmd, &dryRun)
 	cmd.Flags().BoolVar(&keepOffsets, "keep-offsets", false, "keep the offsets: a new group of the same name continues there")
 	cmd.Flags().BoolVar(&drain, "drain", false, "give a lane no new messages, and delete it when it has finished")
 	return cmd
 }
 
-// previewGroupDelete prints where a group would be deleted, and who uses it.
-func previewGroupDelete(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, group string) error {
-	configs, err := groupadmin.Group(cmd.Context(), a, f.Target, group)
+func deleteGroup(
+	cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, c *command.Confirmation, deletion *change.DeleteGroup, dryRun bool,
+) error {
+	plan, err := c.Plan(cmd, a, f.Target, deletion)
 	if err != nil {
 		return err
 	}
-	masters, err := a.Masters(cmd.Context(), f.Target)
+	if dryRun {
+		return previewGroupDelete(cmd, f, plan, deletion.Group)
+	}
+	unseen, err := c.Settle(cmd, plan, "Delete group "+deletion.Group+"?")
 	if err != nil {
 		return err
 	}
-	members, behind, err := safety.GroupUse(cmd.Context(), a, f.Target, group)
+	if !c.Yes {
+		unseen.Notify(a)
+	}
+	brokers, err := plan.Apply(cmd.Context())
+	return errors.Join(command.ReportDone(cmd, f.Output.Value, "deleted", deletion.Group, brokers, ""), err)
+}
+
+// previewGroupDelete prints where a group would be deleted, and what that costs.
+func previewGroupDelete(cmd *cobra.Command, f *command.ClusterFlags, plan *change.Plan, group string) error {
+	configs, err := groupadmin.Group(cmd.Context(), plan.Admin, f.Target, group)
+	if err != nil {
+		return err
+	}
+	masters, err := plan.Admin.Masters(cmd.Context(), f.Target)
 	if err != nil {
 		return err
 	}
 	masters = slices.DeleteFunc(masters, func(b admin.Broker) bool { return configs[b.Name] == nil })
-	return command.ReportDone(cmd, f.Output.Value, "would be deleted", group, masters,
-		fmt.Sprintf("; the group has %s connected and %s to consume", render.Counted(members, "member"), render.Counted(behind, "message")))
-}
-
-// confirmGroup requires a confirmation before a group in use is deleted. Without a terminal, it only warns.
-func confirmGroup(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, c *command.Confirmation, group string) error {
-	if c.Yes {
-		return nil
-	}
-	if !c.Needed(cmd) {
-		warnings, _ := safety.GroupDeletion(cmd.Context(), a, f.Target, group) // A failed check must not stop a script.
-		command.WarnWithoutTerminal(cmd, warnings)
-		return nil
-	}
-	if _, err := groupadmin.Group(cmd.Context(), a, f.Target, group); err != nil {
-		return err
-	}
-	warnings, err := safety.GroupDeletion(cmd.Context(), a, f.Target, group)
-	if err != nil {
-		return err
-	}
-	return c.AskDespite(cmd, warnings, "Delete it?")
+	return errors.Join(command.ReportDone(cmd, f.Output.Value, "would be deleted", group, masters, ""),
+		command.Preview(cmd, f.Output.Value, plan))
 }

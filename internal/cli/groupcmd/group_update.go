@@ -4,18 +4,15 @@
 package groupcmd
 
 import (
-	"context"
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/safety"
-	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -48,54 +45,38 @@ func newGroupUpdate() *cobra.Command {
 	return cmd
 }
 
-// updateGroup changes the settings that each broker has, because they may differ.
 func updateGroup(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, s *groupSettings, group string, dryRun bool) error {
 	flags := cmd.Flags()
 	if !slices.ContainsFunc(groupSettingFlags, flags.Changed) {
 		return errors.New("nothing to change: use at least one of --" + strings.Join(groupSettingFlags, ", --"))
 	}
-	configs, err := groupadmin.Group(cmd.Context(), a, f.Target, group)
-	errs := []error{err}
-	changes := map[string]map[string]string{}
-	attributes := map[string]map[string]string{}
-	for _, broker := range slices.Sorted(maps.Keys(configs)) {
-		cfg := configs[broker].Clone()
-		if err := s.apply(flags, cfg); err != nil {
-			return err
-		}
-		changes[broker] = cfg.Attributes
-		attributes[broker] = configs[broker].Attributes
-		configs[broker] = cfg
+	edit := &change.EditGroup{Group: group}
+	edit.Edit = func(cfg *protocol.SubscriptionGroupConfig) (*protocol.SubscriptionGroupConfig, error) {
+		return cfg, s.apply(flags, cfg)
 	}
-	topicadmin.DropFinishedRemovals(changes, attributes)
-	ctx, err := s.approve(cmd, a, f.Target, configs, dryRun)
+	plan, err := s.confirm.Plan(cmd, a, f.Target, edit)
 	if err != nil {
 		return err
 	}
-	brokers, done, err := command.UpdateAt(ctx, a, configs, dryRun, func() ([]admin.Broker, error) { return groupadmin.UpdateGroup(ctx, a, f.Target, configs) })
+	unseen := plan.Costs()
+	if !dryRun {
+		if unseen, err = s.confirm.Settle(cmd, plan, "Change group "+group+"?"); err != nil {
+			return err
+		}
+	}
+	unseen.Notify(a)
+	brokers, done, err := command.Update(cmd.Context(), plan, edit.Updates, dryRun)
+	errs := []error{err}
 	for _, b := range brokers {
-		errs = append(errs, command.ReportDone(cmd, f.Output.Value, done, group, []admin.Broker{b}, ": "+groupText(configs[b.Name])))
+		errs = append(errs, command.ReportDone(cmd, f.Output.Value, done, group, []admin.Broker{b}, ": "+groupText(edit.Updates[b.Name])))
 	}
 	if len(brokers) > 0 {
-		retryWarnings(cmd, a, f.Target, configs[brokers[0].Name]).Notify(a)
+		retryWarnings(cmd, a, f.Target, edit.Updates[brokers[0].Name]).Notify(a)
 	}
-	return errors.Join(append(errs, err)...)
+	return errors.Join(errs...)
 }
 
 const forceUsage = "set member.expiry even if members lose unread messages, or if it is below a minute"
-
-// approve decides about new settings that may lower a limit, see safety.GroupCosts. It returns the context for the change.
-func (s *groupSettings) approve(
-	cmd *cobra.Command, a *admin.Conn, t admin.Target, configs groupadmin.GroupConfigs, dryRun bool,
-) (ctx context.Context, err error) {
-	ctx = cmd.Context()
-	warnings := safety.GroupCosts(ctx, a, t, configs).With(nil)
-	if !dryRun {
-		ctx, warnings, err = s.confirm.Approve(cmd, warnings)
-	}
-	warnings.Notify(a)
-	return ctx, err
-}
 
 // retryWarnings returns the exceptions to the limit of retries that the command prints.
 func retryWarnings(cmd *cobra.Command, a *admin.Conn, t admin.Target, cfg *protocol.SubscriptionGroupConfig) safety.Warnings {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
@@ -20,7 +20,8 @@ func NewOffset() *cobra.Command {
 		Short: "Reset, skip, copy and delete offsets of consumer groups",
 		Long: "Change where a consumer group continues. Running members continue at the new offsets; there is no\n" +
 			"need to stop them. Each command first shows how many messages are consumed again or skipped, and on\n" +
-			"a terminal asks for confirmation. 'goddard group describe' shows the current offsets.",
+			"a terminal asks for confirmation. Messages that arrive meanwhile are not skipped. Without a terminal,\n" +
+			"a command that skips unread messages needs --yes. 'goddard group describe' shows the current offsets.",
 	}
 	cmd.AddCommand(newOffsetReset(), newOffsetSkip(), newOffsetClone(), newOffsetDelete(), newOffsetRelease())
 	return cmd
@@ -35,56 +36,64 @@ type offsetFlags struct {
 
 func (f *offsetFlags) addTo(cmd *cobra.Command) {
 	f.ClusterFlags.AddTo(cmd)
-	f.confirm.AddTo(cmd)
+	f.confirm.AddForLoss(cmd)
 	command.DryRunFlag(cmd, &f.dryRun)
 }
 
-// run shows a plan and applies it.
-func (f *offsetFlags) run(cmd *cobra.Command, plan func(a *admin.Conn) (*groupadmin.OffsetPlan, error)) error {
+// run shows the plan of a move, and applies it.
+func (f *offsetFlags) run(cmd *cobra.Command, move *change.Move) error {
 	a, done, err := f.Open()
 	if err != nil {
 		return err
 	}
 	defer done()
-	p, err := plan(a)
+	ctx := cmd.Context()
+	plan, err := f.confirm.Plan(cmd, a, f.Target, move)
 	if err != nil {
 		return command.WithRights(f.Explain(err), OffsetRights)
 	}
-	again, skipped := effectOf(p)
-	// Unless it is a preview, the effect is printed after the change, which may be refused.
-	asks := !f.dryRun && again+skipped > 0 && f.confirm.Needed(cmd)
-	if f.Output.Value == "text" {
-		if err := printOffsets(cmd, p); err != nil {
-			return err
-		}
+	if move.To != nil || move.SkipAll {
+		groupadmin.NoteNewTopic(ctx, a, f.Target, move.Offsets, move.Topic)
 	}
-	if f.dryRun || asks {
-		if err := f.printEffect(cmd, p); err != nil {
+	if move.ToEnd() {
+		groupadmin.NoteRemainingRetries(ctx, a, f.Target, move.Offsets, move.Topic)
+	}
+	text := f.Output.Value == "text"
+	if text {
+		if err := printOffsets(cmd, move.Offsets); err != nil {
 			return err
 		}
 	}
 	if !f.dryRun {
-		if asks {
-			if err := f.confirm.Ask(cmd, "Change the offsets?"); err != nil {
-				return err
-			}
-		}
-		brokers, err := groupadmin.SetOffsets(cmd.Context(), a, p)
-		if err != nil {
-			return command.WithRights(f.Explain(err), OffsetRights)
-		}
-		if !asks {
-			if err := f.printEffect(cmd, p); err != nil {
-				return err
-			}
-		}
-		noteSkipOutcome(cmd, p, skipped)
-		if f.Output.Value == "text" {
-			return command.ReportDone(cmd, "text", "changed", "offsets of group "+p.Group, brokers, "")
-		}
-	} else if f.Output.Value == "text" {
-		_, err := render.Fprintln(cmd.OutOrStdout(), "dry run: nothing was changed")
+		return f.apply(cmd, plan, move)
+	}
+	if !text {
+		return f.printJSON(cmd, move.Offsets)
+	}
+	if err := f.printEffect(cmd, move.Offsets); err != nil {
 		return err
+	}
+	_, err = render.Fprintln(cmd.OutOrStdout(), "dry run: nothing was changed")
+	return err
+}
+
+// apply asks the user if that is needed, moves the offsets, and prints the effect.
+func (f *offsetFlags) apply(cmd *cobra.Command, plan *change.Plan, move *change.Move) error {
+	if _, err := f.confirm.Settle(cmd, plan, "Change the offsets?"); err != nil {
+		return command.WithRights(f.Explain(err), OffsetRights)
+	}
+	p := move.Offsets
+	_, skipped := effectOf(p)
+	brokers, err := plan.Apply(cmd.Context())
+	if err != nil {
+		return command.WithRights(f.Explain(err), OffsetRights)
+	}
+	if err := f.printEffect(cmd, p); err != nil {
+		return err
+	}
+	noteSkipOutcome(cmd, p, skipped)
+	if f.Output.Value == "text" {
+		return command.ReportDone(cmd, "text", "changed", "offsets of group "+p.Group, brokers, "")
 	}
 	return f.printJSON(cmd, p)
 }

@@ -6,8 +6,7 @@ package groupcmd
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 )
 
 func newOffsetClone() *cobra.Command {
@@ -20,9 +19,7 @@ func newOffsetClone() *cobra.Command {
 			"topics of the group are copied, except those of its retry topic.",
 		Example: "  goddard group create billing-v2\n  goddard offset clone billing billing-v2",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return f.run(cmd, func(a *admin.Conn) (*groupadmin.OffsetPlan, error) {
-				return groupadmin.PlanClone(cmd.Context(), a, f.Target, args[0], args[1], topics...)
-			})
+			return f.run(cmd, &change.Move{Group: args[1], Source: args[0], Topics: topics})
 		},
 	}
 	f.addTo(cmd)

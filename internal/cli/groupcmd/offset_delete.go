@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
 )
@@ -46,27 +46,26 @@ func (f *offsetFlags) delete(cmd *cobra.Command, group, topic string) error {
 		return err
 	}
 	defer closeConn()
-	plan, err := groupadmin.PlanOffsetDeletion(cmd.Context(), a, f.Target, group, topic)
+	deletion := &change.DeleteOffsets{Group: group, Topic: topic}
+	plan, err := f.confirm.Plan(cmd, a, f.Target, deletion)
+	if err == nil && !f.dryRun {
+		_, err = f.confirm.Settle(cmd, plan, "Delete the offsets?")
+	}
 	if err != nil {
 		return command.WithRights(f.Explain(err), OffsetRights)
 	}
-	unread := render.Counted(plan.Unread, "unread message")
-	brokers := plan.Brokers
+	lost := deletion.Planned.Unread
+	unread := render.Counted(lost, "unread message")
+	brokers := deletion.Planned.Brokers
 	if !f.dryRun {
-		if plan.Unread > 0 && f.confirm.Needed(cmd) {
-			question := fmt.Sprintf("Group %s has %s in topic %s. Delete its offsets?", group, unread, topic)
-			if err := f.confirm.Ask(cmd, question); err != nil {
-				return err
-			}
-		}
-		if brokers, err = groupadmin.DeleteOffsets(cmd.Context(), a, plan); len(brokers) == 0 {
+		if brokers, err = plan.Apply(cmd.Context()); len(brokers) == 0 {
 			return command.WithRights(f.Explain(err), OffsetRights)
 		}
 	}
 	var printErr error
 	switch out := cmd.OutOrStdout(); {
 	case f.Output.Value == "json":
-		report := offsetDeletionReport{Group: group, Topic: topic, Unread: plan.Unread, Changed: !f.dryRun}
+		report := offsetDeletionReport{Group: group, Topic: topic, Unread: lost, Changed: !f.dryRun}
 		for _, b := range brokers {
 			report.Brokers = append(report.Brokers, b.Name)
 		}
@@ -76,7 +75,7 @@ func (f *offsetFlags) delete(cmd *cobra.Command, group, topic string) error {
 	default:
 		name := fmt.Sprintf("offsets of group %s in topic %s", group, topic)
 		printErr = command.ReportDone(cmd, "text", "deleted", name, brokers, "")
-		if err == nil && plan.Unread > 0 {
+		if err == nil && lost > 0 {
 			a.Notice("group %s has given up %s", group, unread)
 		}
 	}

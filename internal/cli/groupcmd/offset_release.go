@@ -78,8 +78,8 @@ func (f *offsetFlags) release(cmd *cobra.Command, topics []string) error {
 			a.Notice("group %s can lose unread messages of topic %s as long as its attribute hold.except names it", plan.Group, plan.Topic)
 		}
 	}
-	if !f.dryRun && f.confirm.Needed(cmd) {
-		if err := f.confirm.Ask(cmd, "These groups may lose their unread messages. End their holds?"); err != nil {
+	if !f.dryRun {
+		if err := f.confirm.Require(cmd, "These groups may lose their unread messages. End their holds?"); err != nil {
 			return err
 		}
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
@@ -38,17 +38,7 @@ func newOffsetReset() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return f.run(cmd, func(a *admin.Conn) (*groupadmin.OffsetPlan, error) {
-				plan, err := groupadmin.PlanReset(cmd.Context(), a, f.Target, args[0], args[1], q, at)
-				if err != nil {
-					return nil, err
-				}
-				groupadmin.NoteNewTopic(cmd.Context(), a, f.Target, plan, args[1])
-				if at.Latest {
-					groupadmin.NoteRemainingRetries(cmd.Context(), a, f.Target, plan, args[1])
-				}
-				return plan, nil
-			})
+			return f.run(cmd, &change.Move{Group: args[0], Topic: args[1], Queue: q, To: &at})
 		},
 	}
 	f.addTo(cmd)

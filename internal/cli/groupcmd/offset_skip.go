@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
@@ -52,19 +52,13 @@ func newOffsetSkip() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return f.run(cmd, func(a *admin.Conn) (*groupadmin.OffsetPlan, error) {
-				if given || first != nil {
-					return groupadmin.PlanSkip(cmd.Context(), a, f.Target, groupadmin.Skip{
-						Group: args[0], Topic: args[1], Queue: *q, Offset: first, Count: max(count, 1), DeadLetter: deadLetter,
-					})
+			move := &change.Move{Group: args[0], Topic: args[1], Queue: q, SkipAll: !given && first == nil}
+			if !move.SkipAll {
+				move.Skip = &groupadmin.Skip{
+					Group: args[0], Topic: args[1], Queue: *q, Offset: first, Count: max(count, 1), DeadLetter: deadLetter,
 				}
-				plan, err := groupadmin.PlanSkipAll(cmd.Context(), a, f.Target, args[0], args[1], q)
-				if err == nil {
-					groupadmin.NoteNewTopic(cmd.Context(), a, f.Target, plan, args[1])
-					groupadmin.NoteRemainingRetries(cmd.Context(), a, f.Target, plan, args[1])
-				}
-				return plan, err
-			})
+			}
+			return f.run(cmd, move)
 		},
 	}
 	f.addTo(cmd)

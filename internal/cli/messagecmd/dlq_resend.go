@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"math"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -30,12 +29,12 @@ const resendRights = "Sub on the group and on Group:" + protocol.GroupTools +
 // resendFlags holds the flags of the command dlq resend.
 type resendFlags struct {
 	command.ClusterFlags
-	choice            ChoiceFlags
-	all               bool
-	toTopic, toGroup  bool
-	rate              float64
-	dryRun            bool
-	again, skipResent bool
+	choice           ChoiceFlags
+	all              bool
+	toTopic, toGroup bool
+	rate             float64
+	dryRun           bool
+	again            bool
 }
 
 func newDLQResend() *cobra.Command {
@@ -48,11 +47,10 @@ func newDLQResend() *cobra.Command {
 			"copies go to the original topic, and every group receives them. The number of attempts starts again\n" +
 			"at 0. A copy has the same body, tag, keys, flag, application properties and unique id;\n" +
 			"DLQ_ORIGIN_TOPIC and DLQ_ORIGIN_MESSAGE_ID contain its origin.\n\n" +
-			"Dead letters are not deleted, but Goddard's brokers store which ones were resent. --all, --from and\n" +
-			"--until leave out those that were resent in a web console, unless --again is given. Running the\n" +
-			"command twice sends two copies, unless --skip-resent is given. Messages that become dead letters\n" +
-			"while the command runs are not resent. To resend only those, use the --from option that the command\n" +
-			"prints at its end.\n\n" +
+			"Dead letters are not deleted, but Goddard's brokers store which ones were resent. The command leaves\n" +
+			"those out, unless --again is given. Messages that become dead letters while the command runs are not\n" +
+			"resent. Java brokers store nothing: there, select newer dead letters with the --from option that the\n" +
+			"command prints at its end.\n\n" +
 			"If a broker refuses a copy, for example because the topic was deleted, the command reports this and\n" +
 			"continues. If a broker does not respond, or after Ctrl-C, the command stops and prints how to\n" +
 			"continue. If a broker group is down, the command resends the dead letters of the others, and then\n" +
@@ -62,6 +60,9 @@ func newDLQResend() *cobra.Command {
 			"  goddard dlq resend billing --id 7F0000010EBB18B4AAC216E8B7B10000 --to-topic\n" +
 			"  goddard dlq resend billing --from 2h --to-group --dry-run",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if f.again && cmd.Flags().Changed("skip-resent") {
+				return errors.New("--again cannot be used together with --skip-resent")
+			}
 			sel, err := f.check(time.Now())
 			if err != nil {
 				return err
@@ -81,8 +82,9 @@ func newDLQResend() *cobra.Command {
 	flags.BoolVar(&f.toGroup, "to-group", false, "send to this group only")
 	flags.BoolVar(&f.toTopic, "to-topic", false, "send to the original topics, for all groups")
 	flags.Float64Var(&f.rate, "rate", 0, "maximum number of messages per second (default: no limit)")
-	flags.BoolVar(&f.again, "again", false, "also send dead letters that were resent in a web console")
-	flags.BoolVar(&f.skipResent, "skip-resent", false, "also leave out dead letters that this command has resent before")
+	flags.BoolVar(&f.again, "again", false, "also send dead letters that were resent before")
+	flags.Bool("skip-resent", true, "leave out dead letters that were resent before, which is the default")
+	_ = flags.MarkHidden("skip-resent") // The flag exists.
 	flags.BoolVar(&f.dryRun, "dry-run", false, "print what would be sent, without sending")
 	return cmd
 }
@@ -99,8 +101,6 @@ func (f *resendFlags) check(now time.Time) (*messageadmin.Selection, error) {
 		return nil, errors.New("--all cannot be used together with --id, --key, --offset, --from or --until")
 	case f.toTopic == f.toGroup:
 		return nil, errors.New("use either --to-group (this group only) or --to-topic (all groups of the topic)")
-	case f.again && f.skipResent:
-		return nil, errors.New("--again cannot be used together with --skip-resent")
 	case f.rate < 0 || math.IsNaN(f.rate):
 		return nil, fmt.Errorf("--rate=%g: must be above 0", f.rate)
 	}
@@ -138,31 +138,12 @@ func (f *resendFlags) resend(
 			return f.Explain(err)
 		}
 	}
-	job := &messageadmin.ResendJob{Group: group, Spans: spans, Choice: *sel, ToTopic: f.toTopic, Rate: f.rate, DryRun: f.dryRun, Command: true}
-	if !f.again {
-		job.SkipResent = f.skipRule(cmd, single(job) || sel.Key != "")
-	}
+	job := &messageadmin.ResendJob{Group: group, Spans: spans, Choice: *sel, ToTopic: f.toTopic, Rate: f.rate, DryRun: f.dryRun, Again: f.again}
 	summary, err := messageadmin.Resend(ctx, a, job, func(r messageadmin.Resent) error { return f.report(cmd, &r) })
 	if err == nil && sel.Key != "" && summary.Sent+summary.Failed+summary.Skipped == 0 {
 		return fmt.Errorf("group %s has no selected dead letter with the key %s", group, sel.Key)
 	}
 	return f.outcome(cmd, job, summary, err)
-}
-
-// skipRule returns ResendJob.SkipResent. The rule warns before the first dead letter that the command repeats.
-// If the dead letters are named by id, key or offset, only --skip-resent leaves any out.
-func (f *resendFlags) skipRule(cmd *cobra.Command, named bool) func(*protocol.ResentRange) bool {
-	warn := sync.OnceFunc(func() {
-		cmd.PrintErrln("goddard: the selection has dead letters that were resent before; " +
-			"they are delivered once more unless you add --skip-resent")
-	})
-	return func(earlier *protocol.ResentRange) bool {
-		if f.skipResent || (!earlier.Command && !named) {
-			return true
-		}
-		warn()
-		return false
-	}
 }
 
 // newest selects the newest dead letter with the id. There are several if a message was resent and failed again.
@@ -276,8 +257,6 @@ func (f *resendFlags) outcome(cmd *cobra.Command, job *messageadmin.ResendJob, s
 	next := goOn(job, s.Next)
 	if f.again {
 		next += " --again"
-	} else if f.skipResent || errors.Is(err, protocol.ErrResendRunning) {
-		next += " --skip-resent"
 	}
 	return fmt.Errorf("%s; to continue: %s", what, next)
 }

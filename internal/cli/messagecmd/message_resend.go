@@ -59,10 +59,13 @@ func newMessageResend() *cobra.Command {
 				return f.Explain(err)
 			}
 			f.toGroup, f.toTopic = group != "", group == ""
-			job := &messageadmin.ResendJob{Group: group, ToTopic: f.toTopic, DryRun: f.dryRun, Spans: []topicadmin.QueueSpan{{
+			job := &messageadmin.ResendJob{Group: group, ToTopic: f.toTopic, DryRun: f.dryRun, Again: f.again, Spans: []topicadmin.QueueSpan{{
 				Broker: masters[0], Topic: string(m.Topic), QueueID: m.QueueID, First: m.QueueOffset, End: m.QueueOffset + 1,
 			}}}
 			summary, err := messageadmin.Resend(cmd.Context(), a, job, func(r messageadmin.Resent) error { return f.report(cmd, &r) })
+			if err == nil && summary.Skipped > 0 {
+				return errors.New("the transaction was resent or resumed before: add --again to send another copy")
+			}
 			if err == nil && summary.Failed+summary.Sent == 0 {
 				return fmt.Errorf("message %s: %w", args[0], messageadmin.ErrNoMessage)
 			}
@@ -75,6 +78,7 @@ func newMessageResend() *cobra.Command {
 	f.AddTo(cmd)
 	cmd.Flags().StringVarP(&get.topic, "topic", "t", "", "topic to search")
 	cmd.Flags().StringVar(&group, "to-group", "", "send to this consumer group only")
+	cmd.Flags().BoolVar(&f.again, "again", false, "also send the message of a given-up transaction that was resent or resumed before")
 	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "print what would be sent, without sending")
 	return cmd
 }

@@ -29,10 +29,12 @@ type timerChange struct {
 	apply    func(ctx context.Context, a *admin.Conn, t admin.Target, handle string) error
 	question string // is a format with the number of messages
 	done     string // is printed for each message
+	loses    bool   // the messages are never delivered
 }
 
 func newTimerCancel() *cobra.Command {
 	f := &timerChange{apply: messageadmin.CancelTimer, question: "Cancel %s? Consumers will not receive them.", done: "cancelled"}
+	f.loses = true
 	return f.attach(&cobra.Command{
 		Use:   "cancel (ID... [--topic TOPIC] | --topic TOPIC [--from TIME] [--until TIME])",
 		Short: "Cancel timed messages",
@@ -61,7 +63,11 @@ func newTimerDeliver() *cobra.Command {
 func (f *timerChange) attach(cmd *cobra.Command) *cobra.Command {
 	cmd.RunE = f.run
 	f.AddTo(cmd)
-	f.confirm.AddTo(cmd)
+	if f.loses {
+		f.confirm.AddForLoss(cmd)
+	} else {
+		f.confirm.AddTo(cmd)
+	}
 	f.choice.addTo(cmd)
 	return cmd
 }
@@ -146,8 +152,8 @@ func (f *timerChange) changeAll(cmd *cobra.Command, a *admin.Conn, q messageadmi
 }
 
 func (f *timerChange) change(cmd *cobra.Command, a *admin.Conn, handles []string) error {
-	if len(handles) > 0 && f.confirm.Needed(cmd) {
-		if err := f.confirm.Ask(cmd, fmt.Sprintf(f.question, render.Counted(int64(len(handles)), "message"))); err != nil {
+	if len(handles) > 0 && (f.loses || f.confirm.Needed(cmd)) {
+		if err := f.confirm.Require(cmd, fmt.Sprintf(f.question, render.Counted(int64(len(handles)), "message"))); err != nil {
 			return err
 		}
 	}

@@ -205,7 +205,11 @@ func newTransactionEnd(commit bool) *cobra.Command {
 		},
 	}
 	f.AddTo(cmd)
-	f.confirm.AddTo(cmd)
+	if commit {
+		f.confirm.AddTo(cmd)
+	} else {
+		f.confirm.AddForLoss(cmd)
+	}
 	flags := cmd.Flags()
 	flags.StringVarP(&f.group, "group", "g", "", "all transactions of this producer group")
 	flags.StringVarP(&f.topic, "topic", "t", "", "with --group: only messages of this topic")
@@ -248,8 +252,8 @@ func (f *endFlags) run(cmd *cobra.Command, a *admin.Conn, q messageadmin.Transac
 			errs = append(errs, fmt.Errorf("%s: %w", id, messageadmin.ErrNoTransaction))
 		}
 	}
-	if len(found) > 0 && f.confirm.Needed(cmd) {
-		if err := f.confirm.Ask(cmd, fmt.Sprintf("%s %s?", f.verb(), render.Counted(int64(len(found)), "transaction"))); err != nil {
+	if len(found) > 0 && (!f.commit || f.confirm.Needed(cmd)) {
+		if err := f.confirm.Require(cmd, fmt.Sprintf("%s %s?", f.verb(), render.Counted(int64(len(found)), "transaction"))); err != nil {
 			return err
 		}
 	}

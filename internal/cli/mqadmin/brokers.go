@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
-	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -166,15 +166,18 @@ func updateBrokerConfig(c *call) error {
 	if err != nil {
 		return err
 	}
-	values := map[string]string{c.values["k"]: c.values["v"]}
-	warnings, _ := safety.Settings(c.ctx, c.admin, t, values) // the change itself reports brokers that fail
-	if err := warnings.Refusal(); err != nil {
+	set := &change.SetSettings{Values: map[string]string{c.values["k"]: c.values["v"]}, OnlyMasters: !c.has("a")}
+	plan, err := change.Make(c.ctx, c.admin, t, set, change.Unasked)
+	if err != nil {
+		return err
+	}
+	if err := plan.Warnings.Refusal(); err != nil {
 		return fmt.Errorf("%w. To make it anyway, run 'goddard config set %s=%s --force'", err, c.values["k"], c.values["v"])
 	}
-	warnings.Notify(c.admin)
-	changes, err := clusteradmin.SetBrokerSettings(c.ctx, c.admin, t, c.has("a"), values)
-	for _, change := range changes {
-		c.printf("update broker config success, %s\n", change.Addr)
+	plan.Costs().Notify(c.admin)
+	_, err = plan.Apply(c.ctx)
+	for _, changed := range set.Changed {
+		c.printf("update broker config success, %s\n", changed.Addr)
 	}
 	return err
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/cli/render"
@@ -145,9 +146,7 @@ func deleteSubGroup(c *call) error {
 	if err != nil {
 		return err
 	}
-	warnings, _ := safety.GroupDeletion(c.ctx, c.admin, t, c.values["g"]) // the change itself reports brokers that fail
-	warnings.Notify(c.admin)
-	brokers, err := groupadmin.DeleteGroup(c.ctx, c.admin, t, c.values["g"], c.isTrue("r", false))
+	brokers, err := c.apply(t, &change.DeleteGroup{Group: c.values["g"], Offsets: c.isTrue("r", false)})
 	for _, b := range brokers {
 		if t.Cluster == "" {
 			c.printf("delete subscription group [%s] from broker [%s] success.\n", c.values["g"], b.Addr)

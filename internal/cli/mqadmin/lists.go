@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
@@ -61,7 +62,7 @@ func updateTopicList(c *call) error {
 			changes["+"+key] = value
 		}
 		cfg.Attributes = changes
-		if brokers, err = c.setTopic(t, cfg); err != nil {
+		if brokers, err = c.apply(t, &change.SetTopic{Config: cfg}); err != nil {
 			return err
 		}
 	}

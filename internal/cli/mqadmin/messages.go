@@ -158,7 +158,7 @@ func (c *call) again(m *messageadmin.Stored) error {
 	job := &messageadmin.ResendJob{ToTopic: true, Spans: []topicadmin.QueueSpan{
 		{Broker: masters[0], Topic: string(m.Topic), QueueID: m.QueueID, First: m.QueueOffset, End: m.QueueOffset + 1},
 	}}
-	_, err = messageadmin.Resend(c.ctx, c.admin, job, func(r messageadmin.Resent) error {
+	summary, err := messageadmin.Resend(c.ctx, c.admin, job, func(r messageadmin.Resent) error {
 		if r.Err == nil {
 			to := protocol.MessageQueue{Topic: r.Topic, BrokerName: r.To.Broker, QueueID: r.To.QueueID}
 			c.printf("prepare resend msg. originalMsgId=%s\nSendResult [sendStatus=%s, msgId=%s, messageQueue=%s, queueOffset=%d]\n",
@@ -166,6 +166,9 @@ func (c *call) again(m *messageadmin.Stored) error {
 		}
 		return r.Err
 	})
+	if err == nil && summary.Skipped > 0 {
+		return errors.New("the message was resent before: 'goddard dlq resend --again' or 'goddard message resend --again' sends another copy")
+	}
 	return err
 }
 

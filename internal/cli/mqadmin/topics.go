@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/admin/safety"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/routing/assign"
@@ -78,7 +78,7 @@ func updateTopic(c *call) error {
 	if _, given := c.values["o"]; !given {
 		cfg.Order = c.isOrdered(t, cfg.TopicName)
 	}
-	brokers, err := c.setTopic(t, cfg)
+	brokers, err := c.apply(t, &change.SetTopic{Config: cfg})
 	for _, b := range brokers {
 		c.printf("create topic to %s success.\n", b.Addr)
 	}
@@ -100,12 +100,15 @@ func updateTopic(c *call) error {
 	return nil
 }
 
-// setTopic creates or changes a topic, and prints what that costs on standard error.
-func (c *call) setTopic(t admin.Target, cfg *protocol.TopicConfig) ([]admin.Broker, error) {
-	warnings := safety.TopicSet(c.ctx, c.admin, t, cfg)
-	brokers, err := topicadmin.SetTopic(c.ctx, c.admin, t, cfg)
-	if len(brokers) > 0 {
-		warnings.Notify(c.admin)
+// apply makes a change without asking, and prints what that has cost on standard error.
+func (c *call) apply(t admin.Target, what change.Change) ([]admin.Broker, error) {
+	plan, err := change.Make(c.ctx, c.admin, t, what, change.Unasked)
+	if err != nil {
+		return nil, err
+	}
+	brokers, err := plan.Apply(c.ctx)
+	if err == nil || len(brokers) > 0 {
+		plan.Costs().Notify(c.admin)
 	}
 	return brokers, err
 }
@@ -157,9 +160,7 @@ func mapText(m map[string]string) string {
 
 func deleteTopic(c *call) error {
 	topic, cluster := c.values["t"], c.values["c"]
-	warnings, _ := safety.TopicDeletion(c.ctx, c.admin, admin.Target{Cluster: cluster}, topic) // the change itself reports brokers that fail
-	warnings.Notify(c.admin)
-	if _, err := topicadmin.DeleteTopic(c.ctx, c.admin, admin.Target{Cluster: cluster}, topic); err != nil {
+	if _, err := c.apply(admin.Target{Cluster: cluster}, &change.DeleteTopic{Topic: topic}); err != nil {
 		return err
 	}
 	c.printf("delete topic [%s] from cluster [%s] success.\ndelete topic [%s] from NameServer success.\n", topic, cluster, topic)
@@ -175,25 +176,19 @@ func updateTopicPerm(c *call) error {
 	if err := c.numbers(map[string]*int32{"p": &perm}); err != nil {
 		return err
 	}
-	configs, err := topicadmin.TopicConfigs(c.ctx, c.admin, t, c.values["t"])
-	if err != nil {
-		return err
-	}
-	for _, name := range slices.Sorted(maps.Keys(configs)) {
-		cfg := configs[name].Clone()
+	edit := &change.EditTopic{Topic: c.values["t"], Edit: func(cfg *protocol.TopicConfig) (*protocol.TopicConfig, error) {
 		if cfg.Perm == perm {
 			c.printf("new perm equals to the old one!\n")
-			continue
+			return nil, nil
 		}
-		old := cfg.Perm
 		cfg.Perm, cfg.Attributes = perm, nil
-		brokers, err := c.setTopic(admin.Target{Broker: name}, cfg)
-		if err != nil {
-			return err
-		}
-		c.printf("update topic perm from %d to %d in %s success.\n", old, perm, brokers[0].Addr)
+		return cfg, nil
+	}}
+	brokers, err := c.apply(t, edit)
+	for _, b := range brokers {
+		c.printf("update topic perm from %d to %d in %s success.\n", edit.Before[b.Name].Perm, perm, b.Addr)
 	}
-	return nil
+	return err
 }
 
 func topicList(c *call) error {

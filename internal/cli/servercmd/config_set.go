@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
-	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/config"
@@ -77,23 +77,20 @@ func hasSecretValue(key string) bool {
 func setAtBrokers(
 	cmd *cobra.Command, a *admin.Conn, t admin.Target, c *command.Confirmation, values map[string]string,
 ) ([]clusteradmin.SettingsChange, error) {
-	var warnings safety.Warnings
-	if !c.Yes {
-		var err error
-		// A failed check must not stop a script. The change itself reports the brokers that fail.
-		if warnings, err = safety.Settings(cmd.Context(), a, t, values); err != nil && c.Needed(cmd) {
-			return nil, err
-		}
-	}
-	ctx, warnings, err := c.Approve(cmd, warnings)
+	set := &change.SetSettings{Values: values}
+	plan, err := c.Plan(cmd, a, t, set)
 	if err != nil {
 		return nil, err
 	}
-	changes, err := clusteradmin.SetBrokerSettings(ctx, a, t, true, values)
-	if len(changes) > 0 {
-		warnings.Notify(a)
+	unseen, err := c.Settle(cmd, plan, "Change it?")
+	if err != nil {
+		return nil, err
 	}
-	return changes, err
+	_, err = plan.Apply(cmd.Context())
+	if len(set.Changed) > 0 && !c.Yes {
+		unseen.Notify(a)
+	}
+	return set.Changed, err
 }
 
 func printSettingsChanges(cmd *cobra.Command, format string, values map[string]string, changes []clusteradmin.SettingsChange) error {

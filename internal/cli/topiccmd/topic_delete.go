@@ -9,16 +9,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
-	"github.com/goddard-mq/goddard/internal/admin/safety"
-	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/cli/command"
-	"github.com/goddard-mq/goddard/internal/cli/render"
 )
 
 // deleteRights is what the command needs under access control.
-const deleteRights = "the role admin, or Get and Delete on the topic; " +
-	"counting unread messages, which --yes skips, also needs Get on the topic's groups"
+const deleteRights = "the role admin, or Get and Delete on the topic; without --yes, also Get on the topic's groups"
 
 func newTopicDelete() *cobra.Command {
 	var f command.ClusterFlags
@@ -29,8 +25,8 @@ func newTopicDelete() *cobra.Command {
 		Short: "Delete topics and their messages",
 		Long: "Delete topics and their messages from all brokers of a cluster, and from the name servers.\n\n" +
 			"If a producer still sends to the topic, the topic is auto-created again at its next send\n" +
-			"(autoCreateTopicEnable). On a terminal, the command asks for confirmation if the topic has unread\n" +
-			"messages. Without a terminal, it only warns.",
+			"(autoCreateTopicEnable). The command asks for confirmation if unread messages, retries, timed\n" +
+			"messages or undecided transactions would be lost. Without a terminal, it then needs --yes.",
 		RunE: func(cmd *cobra.Command, topics []string) error {
 			a, done, err := f.Open()
 			if err != nil {
@@ -39,71 +35,34 @@ func newTopicDelete() *cobra.Command {
 			defer done()
 			var errs []error
 			for _, topic := range topics {
-				if dryRun {
-					errs = append(errs, f.ExplainRemoval(previewTopicDelete(cmd, a, &f, topic)))
-					continue
-				}
-				if err := confirmTopic(cmd, a, &f, &confirm, topic); err != nil {
-					errs = append(errs, f.ExplainRemoval(err))
-					continue
-				}
-				brokers, err := topicadmin.DeleteTopic(cmd.Context(), a, f.Target, topic)
-				errs = append(errs, command.ReportDone(cmd, f.Output.Value, "deleted", topic, brokers, ""))
-				errs = append(errs, f.ExplainRemoval(err))
+				errs = append(errs, f.ExplainRemoval(deleteTopic(cmd, a, &f, &confirm, topic, dryRun)))
 			}
 			err = errors.Join(errs...)
 			return command.WithRights(err, deleteRights)
 		},
 	}
 	f.AddTo(cmd)
-	confirm.AddTo(cmd)
+	confirm.AddForLoss(cmd)
 	command.DryRunFlag(cmd, &dryRun)
 	return cmd
 }
 
-// previewTopicDelete prints where a topic would be deleted, and how many messages no group has consumed.
-func previewTopicDelete(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, topic string) error {
-	unread, err := groupadmin.Unread(cmd.Context(), a, f.Target, topic)
+func deleteTopic(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, c *command.Confirmation, topic string, dryRun bool) error {
+	plan, err := c.Plan(cmd, a, f.Target, &change.DeleteTopic{Topic: topic})
 	if err != nil {
 		return err
 	}
-	masters, err := a.Masters(cmd.Context(), f.Target)
-	if err != nil {
-		return err
-	}
-	configs, err := topicadmin.TopicConfigs(cmd.Context(), a, f.Target, topic)
-	if err != nil {
-		return err
-	}
-	for _, b := range masters {
-		if configs[b.Name] == nil {
-			continue
-		}
-		total := int64(0)
-		for q, n := range unread {
-			if q.BrokerName == b.Name {
-				total += n
-			}
-		}
-		if err := command.ReportDone(cmd, f.Output.Value, "would be deleted", topic, []admin.Broker{b}, ": "+render.Counted(total, "unread message")); err != nil {
+	if dryRun {
+		masters, err := a.MastersOfTopic(cmd.Context(), f.Target, topic)
+		if err != nil {
 			return err
 		}
+		return errors.Join(command.ReportDone(cmd, f.Output.Value, "would be deleted", topic, masters, ""),
+			command.Preview(cmd, f.Output.Value, plan))
 	}
-	return nil
-}
-
-// confirmTopic requires a confirmation before unread messages are deleted. Without a terminal, it only warns.
-func confirmTopic(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, c *command.Confirmation, topic string) error {
-	if c.Yes {
-		return nil
-	}
-	warnings, err := safety.TopicDeletion(cmd.Context(), a, f.Target, topic)
-	if !c.Needed(cmd) { // A failed check must not stop a script.
-		command.WarnWithoutTerminal(cmd, warnings)
-		return nil
-	}
-	if err != nil {
+	if _, err := c.Settle(cmd, plan, "Delete topic "+topic+"?"); err != nil {
 		return err
 	}
-	return c.AskDespite(cmd, warnings, "Delete it?")
+	brokers, err := plan.Apply(cmd.Context())
+	return errors.Join(command.ReportDone(cmd, f.Output.Value, "deleted", topic, brokers, ""), err)
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/admin/safety"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
@@ -69,34 +69,45 @@ func (f *purgeFlags) run(cmd *cobra.Command, topic string) error {
 		return err
 	}
 	defer done()
-	var planned topicadmin.Purges
-	if len(cutOffs) > 0 {
-		planned, err = topicadmin.PlanRestOfPurge(cmd.Context(), a, topic, cutOffs)
-	} else {
-		planned, err = topicadmin.PlanPurge(cmd.Context(), a, f.Target, topic, before)
-	}
+	purge := &change.Purge{Topic: topic, Before: before, Resume: cutOffs}
+	plan, err := f.confirm.Plan(cmd, a, f.Target, purge)
 	if errors.Is(err, admin.ErrInvalid) {
 		return command.AsUsage(err)
 	}
 	if err != nil {
 		return f.Explain(err)
 	}
-	warnings := safety.TopicPurge(cmd.Context(), a, f.Target, topic, planned)
-	if err := warnings.Incomplete(); err != nil {
-		return err
-	}
-	warnings.Notify(a)
-	if f.dryRun {
-		return f.report(cmd, topic, "would be purged", planned)
-	}
-	if removed, _ := planned.Count(); removed > 0 {
-		question := fmt.Sprintf("Remove %s from topic %s?", render.Counted(removed, "message"), topic)
-		if err := f.confirm.Insist(cmd, question); err != nil {
-			return err
+	plan.Costs().Notify(a)
+	for _, item := range plan.Stays {
+		if item.Kind != change.Stored {
+			a.Notice("%s", item.Sentence())
 		}
 	}
-	purged, err := topicadmin.Purge(cmd.Context(), a, topic, planned)
-	return errors.Join(f.report(cmd, topic, "purged", purged), f.Explain(err))
+	if f.dryRun {
+		return f.report(cmd, topic, "would be purged", purge.Parts)
+	}
+	if err := f.ask(cmd, plan, purge); err != nil {
+		return f.Explain(err)
+	}
+	_, err = plan.Apply(cmd.Context())
+	return errors.Join(f.report(cmd, topic, "purged", purge.Parts), f.Explain(err))
+}
+
+// ask requires an answer before any message is removed, also if all groups have read it.
+func (f *purgeFlags) ask(cmd *cobra.Command, plan *change.Plan, purge *change.Purge) error {
+	removed, _ := purge.Parts.Count()
+	if removed == 0 || f.confirm.Yes {
+		return nil
+	}
+	question := fmt.Sprintf("Remove %s from topic %s?", render.Counted(removed, "message"), purge.Topic)
+	if err := f.confirm.Insist(cmd, question); err != nil {
+		return err
+	}
+	if err := plan.Accept(cmd.Context()); err != nil {
+		return err
+	}
+	_, err := f.confirm.Settle(cmd, plan, question)
+	return err
 }
 
 // cutOffs returns the values of --resume.

@@ -4,16 +4,14 @@
 package topiccmd
 
 import (
-	"cmp"
 	"errors"
-	"maps"
 	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/safety"
-	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -51,7 +49,6 @@ func newTopicUpdate() *cobra.Command {
 	return cmd
 }
 
-// updateTopic changes the settings that each broker has, because they may differ.
 func updateTopic(
 	cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, s *topicSettings, topic string,
 	confirm *command.Confirmation, dryRun bool,
@@ -64,45 +61,33 @@ func updateTopic(
 		return errors.New("nothing to change: use --queues, --read-queues, --write-queues, --perm, --order, " +
 			"--retention, --attribute, --dedup-window or --dedup-by")
 	}
-	configs, err := topicadmin.TopicConfigsToChange(cmd.Context(), a, f.Target, topic)
-	errs := []error{err}
-	before := maps.Clone(configs)
-	changes := map[string]map[string]string{}
-	attributes := map[string]map[string]string{}
-	texts := map[string]string{}
-	for broker, old := range configs {
-		cfg := old.Clone()
-		if err := s.apply(flags, cfg, false); err != nil {
-			return err
-		}
-		configs[broker], texts[broker] = cfg, topicText(cfg, old.Attributes)
-		changes[broker] = cfg.Attributes
-		attributes[broker] = old.Attributes
-	}
-	topicadmin.DropFinishedRemovals(changes, attributes)
-	warnings := safety.TopicUpdate(cmd.Context(), a, f.Target, topic, configs)
-	if err := command.RefuseLoss(warnings); err != nil && !confirm.Yes {
+	edit := &change.EditTopic{Topic: topic, Edit: func(cfg *protocol.TopicConfig) (*protocol.TopicConfig, error) {
+		return cfg, s.apply(flags, cfg, false)
+	}}
+	plan, err := confirm.Plan(cmd, a, f.Target, edit)
+	if err != nil {
 		return err
 	}
-	warnings = warnings.Without(safety.Unreadable, safety.Unread, safety.LastValues) // --force has accepted these
-	ctx := cmd.Context()
-	if confirm.Yes || dryRun { // Otherwise the change itself reports the queues that stay.
-		warnings = append(warnings, safety.RemovedQueues(ctx, a, f.Target, topic, before, configs, confirm.Yes)...)
+	if err := command.RefuseLoss(plan.Warnings); err != nil && !confirm.Yes {
+		return err
 	}
+	plan.Warnings = plan.Warnings.Without(safety.Unreadable, safety.Unread, safety.LastValues) // --force has accepted these
+	ctx := cmd.Context()
+	unseen := plan.Costs()
 	if !dryRun {
-		if ctx, warnings, err = confirm.Approve(cmd, warnings); err != nil {
+		if unseen, err = confirm.Settle(cmd, plan, "Change topic "+topic+"?"); err != nil {
 			return err
 		}
 	}
-	warnings.Notify(a)
-	for _, cfg := range configs {
-		cfg.TopicFilterType = cmp.Or(cfg.TopicFilterType, protocol.SingleTag)
+	if confirm.Yes || dryRun { // Otherwise the change itself reports the queues that stay.
+		unseen = append(unseen, safety.RemovedQueues(ctx, a, f.Target, topic, edit.Before, edit.Updates, confirm.Yes)...)
 	}
-	brokers, done, err := command.UpdateAt(ctx, a, configs, dryRun, func() ([]admin.Broker, error) {
-		return topicadmin.UpdateTopic(ctx, a, f.Target, configs)
-	})
+	unseen.Notify(a)
+	brokers, done, err := command.Update(ctx, plan, edit.Updates, dryRun)
+	errs := []error{err}
 	for _, b := range brokers {
-		errs = append(errs, command.ReportDone(cmd, f.Output.Value, done, topic, []admin.Broker{b}, ": "+texts[b.Name]))
+		text := topicText(edit.Updates[b.Name], edit.Before[b.Name].Attributes)
+		errs = append(errs, command.ReportDone(cmd, f.Output.Value, done, topic, []admin.Broker{b}, ": "+text))
 	}
-	return errors.Join(append(errs, err)...)
+	return errors.Join(errs...)
 }

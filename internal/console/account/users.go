@@ -389,11 +389,8 @@ func UserFor(p sso.Person) User {
 // such a user.
 func (u User) SingleSignOn() bool { return u.Person != nil }
 
-// Attribute adds the user's name to ctx, if the user has logged in through single sign-on. Requests that are sent with
-// the returned context carry that name, and the brokers write it to their audit logs.
+// Attribute adds the user's name to ctx. Requests that are sent with the returned context carry that name, and the
+// brokers write it to their audit logs.
 func (u User) Attribute(ctx context.Context) context.Context {
-	if !u.SingleSignOn() {
-		return ctx
-	}
 	return admin.OnBehalfOf(ctx, u.Name)
 }

@@ -101,6 +101,7 @@ type None struct{}
 type Done struct {
 	Message  string `json:"message" doc:"description of the result for people"`
 	Location string `json:"location,omitempty" doc:"path of the console page that shows the result; absent if there is no such page"`
+	Plan     *Plan  `json:"plan,omitempty" doc:"what the change would do; present only after dryRun=true"`
 }
 
 // Written is a result that is not JSON.

@@ -96,9 +96,14 @@ func Describe(o *api.Operation, schemas Object) Object {
 		content = Object{"text/event-stream": Object{}}
 	}
 	failed := Object{"description": "the request failed", "content": Object{"application/json": Object{"schema": Object{"$ref": "#/components/schemas/failure"}}}}
+	responses := Object{"200": Object{"description": "success", "content": content}, "default": failed}
+	if o.In.Implements(reflect.TypeFor[api.Confirmable]()) && o.Changes() {
+		refusal := Object{"application/json": Object{"schema": SchemaOf(reflect.TypeFor[api.Unconfirmed](), schemas)}}
+		responses["409"] = Object{"description": "nothing was changed; with a plan, the change needs a confirmation", "content": refusal}
+	}
 	d := Object{
 		"summary": o.Action, "description": "Needs the role " + string(o.Needs) + ".", "operationId": id(o), "parameters": parameters,
-		"responses": Object{"200": Object{"description": "success", "content": content}, "default": failed},
+		"responses": responses,
 	}
 	if len(body) > 0 {
 		schema := Object{"type": "object", "properties": body, "additionalProperties": false}

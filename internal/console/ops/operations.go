@@ -115,7 +115,7 @@ func Operations() []*api.Operation {
 			ShownBy("accessuser"),
 		api.Operate("PUT /access/{name}", account.Manager, "change the role or state of a user", accessops.ChangeAccessUser),
 		api.Operate("DELETE /access/{name}", account.Manager, "delete a user with its keys", accessops.DeleteAccessUser),
-		api.Operate("PUT /access/{name}/password", account.Manager, "set the password of a user", accessops.SetLogin),
+		api.Operate("PUT /access/{name}/password", account.Manager, accessops.SetPasswordAction, accessops.SetLogin),
 		api.Operate("POST /access/{name}/keys", account.Manager, "create a new key", accessops.RotateKey),
 		api.Operate("DELETE /access/{name}/keys", account.Manager, "end the old keys", accessops.RetireKeys),
 		api.Operate("POST /access/{name}/rights", account.Manager, "add a right", accessops.GrantRight),

@@ -232,7 +232,7 @@ func (s *Server) run(w *api.MeteredWriter, r *http.Request, o *api.Operation, u 
 		out, err = o.Run(ctx, call, in)
 		call.WarnAbsent()
 	}
-	if o.Changes() {
+	if asked, ok := in.(api.Confirmable); o.Changes() && (!ok || !asked.IsDryRun()) {
 		entry := api.AuditEntry{Time: s.Now(), User: u.Name, Address: api.ClientOf(r).String(), Action: o.Action, Object: objectOf(o, r, in, call.Namespace), Details: detailsOf(in, call.Notes)}
 		_, _, hasPassword := r.BasicAuth()
 		hasToken := u.SingleSignOn() && u.Person.Login.IsZero()
@@ -298,7 +298,15 @@ func detailsOf(in any, notes map[string]any) json.RawMessage {
 }
 
 func writeError(w http.ResponseWriter, r *http.Request, err error) {
-	writeJSON(w, apierror.StatusOf(err), apierror.Failure{Error: apierror.Text(&display.Printer{Lang: api.LangOf(r)}, err)})
+	failure := apierror.Failure{Error: apierror.Text(&display.Printer{Lang: api.LangOf(r)}, err)}
+	var body any = failure
+	if planned, ok := errors.AsType[*api.PlanError](err); ok {
+		body = api.Unconfirmed{Failure: failure, Plan: planned.Plan}
+		if planned.DryRun {
+			body = api.Done{Message: failure.Error, Plan: planned.Plan}
+		}
+	}
+	writeJSON(w, apierror.StatusOf(err), body)
 }
 
 func writeJSON(w http.ResponseWriter, status int, body any) {
@@ -360,7 +368,16 @@ func (s *Server) serveLogout(w http.ResponseWriter, r *http.Request, pages *view
 		return
 	}
 	if cookie, err := r.Cookie(api.SessionCookie); err == nil {
-		if s.Sessions.End(context.WithoutCancel(r.Context()), cookie.Value) != nil {
+		u, loggedIn := s.cookieUser(r)
+		entry := api.AuditEntry{Time: s.Now(), User: u.Name, Address: api.ClientOf(r).String(), Action: api.LogOut}
+		err := s.Sessions.End(context.WithoutCancel(r.Context()), cookie.Value)
+		if err != nil {
+			entry.Error = err.Error()
+		}
+		if loggedIn {
+			s.Record(entry)
+		}
+		if err != nil {
 			pages.Login(w, r, http.StatusOK, UnsavedLogout)
 			return
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/kafka/backend"
 	"github.com/goddard-mq/goddard/internal/parallel"
@@ -105,26 +106,23 @@ func AlterConfigs(ctx context.Context, call *backend.Call, req *kmsg.Incremental
 
 // alter changes the settings of a topic at the broker groups where they differ.
 func alter(ctx context.Context, a *admin.Conn, topic string, edits []kmsg.IncrementalAlterConfigsRequestResourceConfig, validateOnly bool) error {
-	target := admin.Target{}.Around(topic)
-	configs, err := topicadmin.TopicConfigsToChange(ctx, a, target, topic)
+	edit := &change.EditTopic{Topic: topic, Edit: func(cfg *protocol.TopicConfig) (*protocol.TopicConfig, error) {
+		old := cfg.Attributes
+		hours, err := alteredHours(old, edits)
+		cfg.Attributes = map[string]string{}
+		if err != nil || hours == ownHours(old) || !topicadmin.SetRetention(cfg.Attributes, old, hours) {
+			return nil, err
+		}
+		return cfg, nil
+	}}
+	plan, err := change.Make(ctx, a, admin.Target{}.Around(topic), edit, change.Unasked)
 	if err != nil {
 		return err
 	}
-	changed := map[string]*protocol.TopicConfig{}
-	for broker, old := range configs {
-		hours, err := alteredHours(old.Attributes, edits)
-		if err != nil {
-			return err
-		}
-		next := old.Clone()
-		next.Attributes = map[string]string{}
-		if hours != ownHours(old.Attributes) && topicadmin.SetRetention(next.Attributes, old.Attributes, hours) {
-			changed[broker] = next
-		}
+	if validateOnly {
+		return plan.Warnings.Refusal()
 	}
-	if !validateOnly {
-		_, err = topicadmin.UpdateTopic(ctx, a, target, changed)
-	}
+	_, err = plan.Apply(ctx)
 	return err
 }
 

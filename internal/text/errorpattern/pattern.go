@@ -49,6 +49,10 @@ func Matches(text, filter string) bool {
 	return strings.Contains(filter, placeholder) && strings.TrimSpace(Of(text)) == strings.TrimSpace(filter)
 }
 
+// Same reports whether two texts have the same pattern. Either may be a pattern. Spaces at their ends do not count,
+// because forms remove them.
+func Same(a, b string) bool { return strings.TrimSpace(Of(a)) == strings.TrimSpace(Of(b)) }
+
 // Group counts the texts with the same pattern.
 type Group struct {
 	Pattern string `json:"pattern" doc:"failure reason; if the reasons of the group differ, a placeholder stands for each id"`

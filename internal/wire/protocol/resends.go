@@ -24,9 +24,8 @@ type Resends struct {
 type ResentRange struct {
 	QueueID int32 `json:"queue"`
 	First   int64 `json:"first"`
-	End     int64 `json:"end"`               // offset behind the last one
-	Time    int64 `json:"time"`              // Unix milliseconds
-	Command bool  `json:"command,omitempty"` // by the command line, not by a console
+	End     int64 `json:"end"`  // offset behind the last one
+	Time    int64 `json:"time"` // Unix milliseconds
 }
 
 // MaxResentRanges is the highest number of ranges that a broker keeps for a topic.
@@ -67,7 +66,7 @@ func (r *Resends) join(within int64) {
 	joined := r.Ranges[:0]
 	for _, one := range r.Ranges {
 		if n := len(joined); n > 0 {
-			if last := &joined[n-1]; last.QueueID == one.QueueID && last.End == one.First && last.Command == one.Command && max(last.Time-one.Time, one.Time-last.Time) <= within {
+			if last := &joined[n-1]; last.QueueID == one.QueueID && last.End == one.First && max(last.Time-one.Time, one.Time-last.Time) <= within {
 				last.End, last.Time = one.End, max(last.Time, one.Time)
 				continue
 			}

@@ -16,20 +16,20 @@ func TestResendsHaveWhatWasAdded(t *testing.T) {
 	}
 	random := rand.New(rand.NewPCG(1, 2))
 	var r Resends
-	byCommand := map[place]bool{}
+	resent := map[place]bool{}
 	for range 200 {
-		one := ResentRange{QueueID: random.Int32N(3), First: random.Int64N(300), Time: random.Int64N(3 * sameRun), Command: random.IntN(2) == 0}
+		one := ResentRange{QueueID: random.Int32N(3), First: random.Int64N(300), Time: random.Int64N(3 * sameRun)}
 		one.End = one.First + random.Int64N(8)
 		r.Add(one)
 		for offset := one.First; offset < one.End; offset++ {
-			byCommand[place{one.QueueID, offset}] = one.Command
+			resent[place{one.QueueID, offset}] = true
 		}
 	}
 	for queue := range int32(4) {
 		for offset := range int64(310) {
-			want, added := byCommand[place{queue, offset}]
-			if got := r.Find(queue, offset); (got != nil) != added || added && got.Command != want {
-				t.Fatalf("queue %d, offset %d: got %+v, added: %t, by a command: %t", queue, offset, got, added, want)
+			added := resent[place{queue, offset}]
+			if got := r.Find(queue, offset); (got != nil) != added {
+				t.Fatalf("queue %d, offset %d: got %+v, added: %t", queue, offset, got, added)
 			}
 		}
 	}

@@ -30,6 +30,7 @@ func TestOutcomeOfResentDeadLetters(t *testing.T) {
 			t.Helper()
 			job := g.job(d, messageadmin.Selection{})
 			job.ToTopic = toTopic
+			job.Again = true
 			var err error
 			if followed, err = messageadmin.Follow(t.Context(), g.Conn, admin.Target{}, job); err != nil {
 				t.Fatal(err)

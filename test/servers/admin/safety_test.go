@@ -6,14 +6,13 @@
 package admin_test
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
@@ -103,6 +102,8 @@ func (c *cluster) checked(warnings safety.Warnings, err error) safety.Warnings {
 	c.must(err)
 	return warnings
 }
+
+func combined(costs *safety.Costs, known safety.Warnings) safety.Warnings { return costs.With(known) }
 
 // topic returns settings of the topic T. attributes have the form KEY=VALUE.
 func topic(read, write int32, attributes ...string) *protocol.TopicConfig {
@@ -207,9 +208,9 @@ func TestChangesAreComparedWithTheCluster(t *testing.T) {
 		c := startWith(t, allowingLoss)
 		ctx := t.Context()
 		one := admin.Target{Broker: c.master.Name}
-		c.expect("set", safety.TopicSet(ctx, c.conn, whole, topic(2, 2)), "unread")
-		c.expect("set at one group", safety.TopicSet(ctx, c.conn, one, topic(2, 2)), "unread")
-		c.expect("no update", safety.TopicUpdate(ctx, c.conn, whole, "T", nil), "")
+		c.expect("set", combined(safety.TopicSet(ctx, c.conn, whole, topic(2, 2))), "unread")
+		c.expect("set at one group", combined(safety.TopicSet(ctx, c.conn, one, topic(2, 2))), "unread")
+		c.expect("no update", combined(safety.TopicUpdate(ctx, c.conn, whole, "T", nil)), "")
 		c.expect("creation", safety.TopicCreation(ctx, c.conn, whole, topic(1, 2)), "unreadable")
 		c.expect("creation at one group", safety.TopicCreation(ctx, c.conn, one, topic(1, 2)), "unreadable unread")
 
@@ -227,32 +228,6 @@ func TestChangesAreComparedWithTheCluster(t *testing.T) {
 	})
 }
 
-func TestDeletions(t *testing.T) {
-	virtual.Test(t, func(t *testing.T) {
-		c := start(t)
-		ofTopic := func() safety.Warnings { return c.checked(safety.TopicDeletion(t.Context(), c.conn, whole, "T")) }
-		ofGroup := func() safety.Warnings { return c.checked(safety.GroupDeletion(t.Context(), c.conn, whole, "G")) }
-		c.expect("a topic without a group", ofTopic(), "unread", "4 unread messages")
-
-		c.commit(0, 2)
-		c.commit(2, 1)
-		c.expect("a topic with a lag", ofTopic(), "unread", "1 unread message")
-		c.expect("a group with a lag", ofGroup(), "in-use", "0 members", "1 message ")
-
-		c.commit(2, 2)
-		c.expect("a consumed topic", ofTopic(), "")
-		c.expect("an idle group", ofGroup(), "")
-
-		member, err := client.NewConsumer("G", client.NameServers(c.NameServerText()), client.Dialer(testport.Dialer(t)),
-			client.Subscribe("T", client.Filter{}, func(context.Context, *client.Received) error { return nil }))
-		c.must(err)
-		t.Cleanup(func() { _ = member.Close() })
-		c.must(member.Start(t.Context()))
-		time.Sleep(time.Second)
-		c.expect("a group with a member", ofGroup(), "in-use", "1 member ", "0 messages")
-	})
-}
-
 // A check that has failed must not look like a check without warnings.
 func TestUnreachableClusterIsNotSafe(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
@@ -260,14 +235,14 @@ func TestUnreachableClusterIsNotSafe(t *testing.T) {
 		ctx := t.Context()
 		c.Brokers[0].Stop()
 		c.NameServers[0].Stop()
-		_, ofTopic := safety.TopicDeletion(ctx, c.conn, whole, "T")
-		_, ofGroup := safety.GroupDeletion(ctx, c.conn, whole, "G")
+		_, ofTopic := change.Make(ctx, c.conn, whole, &change.DeleteTopic{Topic: "T"}, change.Answer{})
+		_, ofGroup := change.Make(ctx, c.conn, whole, &change.DeleteGroup{Group: "G"}, change.Answer{})
 		_, ofBroker := safety.BrokerRemoval(ctx, c.conn, c.master)
-		_, ofLimit := safety.Settings(ctx, c.conn, whole, map[string]string{"fileReservedTime": "1"})
+		_, ofLimit := safety.StorageLimits(ctx, c.conn, whole, map[string]string{"fileReservedTime": "1"})
 		if ofTopic == nil || ofGroup == nil || ofBroker == nil || ofLimit == nil {
 			t.Errorf("the errors are %v, %v, %v and %v", ofTopic, ofGroup, ofBroker, ofLimit)
 		}
-		c.expect("a setting that needs no check", c.checked(safety.Settings(ctx, c.conn, whole, map[string]string{"a": "1"})), "")
+		c.expect("a setting that needs no check", c.checked(safety.StorageLimits(ctx, c.conn, whole, map[string]string{"a": "1"})), "")
 
 		const tiered = "tiered.local.time=1"
 		got := safety.NewChecker(ctx, c.conn, whole).Topic(ctx, "T", at(topic(4, 4, tiered)), at(topic(3, 3, tiered)))
@@ -298,7 +273,7 @@ func TestLimitsOfBrokers(t *testing.T) {
 		c := start(t)
 		for hours, want := range map[string]string{"71": "retention", "72": "", "100": ""} {
 			values := map[string]string{"fileReservedTime": hours}
-			c.expect(hours+" hours", c.checked(safety.Settings(t.Context(), c.conn, whole, values)), want)
+			c.expect(hours+" hours", c.plan(&change.SetSettings{Values: values}).Warnings, want)
 		}
 	})
 }

@@ -9,8 +9,8 @@ import (
 	"context"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/safety"
-	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -22,17 +22,15 @@ func testFailedCheckRefusesAChange(t *testing.T) {
 	c := start(t)
 	shorter := topic(4, 4)
 	shorter.Attributes = map[string]string{"reserve.time": "1"}
-	purge, err := topicadmin.PlanPurge(t.Context(), c.conn, whole, "T", nil)
-	c.must(err)
 	check := func(ctx context.Context, fails bool) {
-		if err := safety.TopicPurge(ctx, c.conn, whole, "T", purge).Incomplete(); (err != nil) != fails {
+		if _, err := change.Make(ctx, c.conn, whole, &change.Purge{Topic: "T"}, change.Yes); (err != nil) != fails {
 			t.Errorf("purge: %v, want a refusal: %t", err, fails)
 		}
 		for name, cfg := range map[string]*protocol.TopicConfig{"shorter retention": shorter, "more queues": topic(8, 8)} {
 			before, changed := safety.Configs{"broker-a": topic(4, 4)}, safety.Configs{"broker-a": cfg}
 			for _, warnings := range []safety.Warnings{
 				safety.NewChecker(ctx, c.conn, whole).Topic(ctx, "T", before, changed),
-				safety.TopicUpdate(ctx, c.conn, whole, "T", changed),
+				combined(safety.TopicUpdate(ctx, c.conn, whole, "T", changed)),
 			} {
 				if (warnings.Incomplete() != nil) != fails || (command.RefuseLoss(warnings) != nil) != fails {
 					t.Errorf("%s: warnings %v, want a refusal: %t", name, warnings, fails)

@@ -39,7 +39,7 @@ func (r *storyRig) resend(group string, toTopic bool) {
 	r.t.Helper()
 	spans, err := topicadmin.Spans(r.t.Context(), r.conn, admin.Target{}, protocol.DeadLetterTopic(group))
 	r.must(err)
-	job := &messageadmin.ResendJob{Group: group, Spans: spans, ToTopic: toTopic}
+	job := &messageadmin.ResendJob{Group: group, Spans: spans, ToTopic: toTopic, Again: true}
 	_, err = messageadmin.Resend(r.t.Context(), r.conn, job, func(done messageadmin.Resent) error { return done.Err })
 	r.must(err)
 	time.Sleep(5 * time.Second)

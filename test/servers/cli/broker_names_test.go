@@ -24,7 +24,7 @@ func TestOnlyBrokerNeedsNoName(t *testing.T) {
 		{"message search orders --queue 1", "hello"},
 		{"topic export orders --queue 1", "hello"},
 		{"offset reset billing orders --to 0 --queue 1", "broker-a:1"},
-		{"offset skip billing orders --queue 1 --count 1", "1 message skipped"},
+		{"offset skip billing orders --queue 1 --count 1 --yes", "1 message skipped"},
 		{"broker clean --dry-run", "broker-a"},
 		{"broker drain --undo", "broker-a"},
 	} {
@@ -65,7 +65,7 @@ func TestMissingOrWrongBrokerListsTheNames(t *testing.T) {
 	refuses("cluster elect", exitUsage)
 	refuses("cluster remove-group nosuch", exitFailed)
 	refuses("topic describe orders --broker nosuch", exitFailed)
-	if out := must(t, c, "", "offset", "skip", "billing", "orders", "--queue", "1", "--broker", "broker-b"); !strings.Contains(out, "broker-b:1") {
+	if out := must(t, c, "", "offset", "skip", "billing", "orders", "--queue", "1", "--broker", "broker-b", "--yes"); !strings.Contains(out, "broker-b:1") {
 		t.Errorf("--broker does not choose the queue's broker: %s", out)
 	}
 

@@ -45,7 +45,7 @@ func terminal(t *testing.T, text string) *os.File {
 	return screen
 }
 
-// Who deletes at a terminal what is in use is asked first; scripts, and those who say --yes, are not.
+// Who deletes at a terminal what is in use is asked first; those who say --yes are not.
 func TestDeleteAsksAtATerminal(t *testing.T) {
 	c := testcluster.Start(t, testcluster.Config{})
 	t.Setenv("NAMESRV_ADDR", c.NameServerText())
@@ -57,12 +57,12 @@ func TestDeleteAsksAtATerminal(t *testing.T) {
 	must(t, c, "", "consume", "used", "--group", "behind", "--from", "beginning", "--max", "1")
 	must(t, c, "", "group", "create", "unused")
 	for _, test := range []struct{ typed, args, question, printed string }{
-		{"n\n", "group delete behind", "Group behind has 0 members connected and 1 message to consume. Delete it? [y/N]", ""},
-		{"\n", "topic delete used", "Topic used has 1 unread message. Delete it? [y/N]", ""},
-		{"y\nno\n", "topic delete alsoused used", "Topic alsoused has 2 unread messages. Delete it? [y/N]", "alsoused deleted"},
+		{"n\n", "group delete behind", "group behind loses 1 unread message of topic used\nDelete group behind? [y/N]", ""},
+		{"\n", "topic delete used", "group behind loses 1 unread message\n  stored messages that are deleted: 2\nDelete topic used? [y/N]", ""},
+		{"y\nno\n", "topic delete alsoused used", "topic alsoused has no consumer group, and loses 2 unread messages", "alsoused deleted"},
 		{"", "topic delete empty", "", "empty deleted"},
 		{"", "group delete unused", "", "unused deleted"},
-		{"yes\n", "group delete behind", "Group behind has", "behind deleted"},
+		{"yes\n", "group delete behind", "Delete group behind?", "behind deleted"},
 		{"", "topic delete used --yes", "", "used deleted"},
 	} {
 		atTerminal(t, test.typed, test.args, test.question, test.printed)
@@ -92,7 +92,7 @@ func TestOffsetsAskAtATerminal(t *testing.T) {
 		must(t, c, "", "offset", "reset", "billing", "orders", "--to", "beginning")
 		var out, errOut bytes.Buffer
 		code := cli.Run(t.Context(), against(c, []string{"offset", "skip", "billing", "orders"}), terminal(t, test.typed), &out, &errOut)
-		if code != test.code || !strings.Contains(errOut.String(), "Change the offsets? [y/N]") || !strings.Contains(out.String(), "0 messages consumed again, 2 messages skipped") {
+		if code != test.code || !strings.Contains(errOut.String(), "skips 2 unread messages of topic orders\nChange the offsets? [y/N]") {
 			t.Errorf("%q: exit %d, printed %q, said %q", test.typed, code, &out, &errOut)
 		}
 		if list := must(t, c, "", "group", "list", "--long", "-o", "json"); !strings.Contains(list, test.lag) {
@@ -138,7 +138,7 @@ func atTerminal(t *testing.T, typed, args, question, printed string) {
 func TestLowerLimitAsksAtATerminal(t *testing.T) {
 	t.Setenv("NAMESRV_ADDR", testcluster.Start(t, testcluster.Config{}).NameServerText())
 	for _, test := range []struct{ typed, args, question, printed string }{
-		{"n\n", "config set fileReservedTime=1", "With fileReservedTime=1 instead of 72, brokers soon delete older messages", ""},
+		{"n\n", "config set fileReservedTime=1", "with fileReservedTime=1 instead of 72, brokers soon delete older messages", ""},
 		{"y\n", "config set fileReservedTime=1", "Change it? [y/N]", "fileReservedTime=1, was 72"},
 		{"", "config set fileReservedTime=48", "", "fileReservedTime=48, was 1"},
 		{"", "config set fileReservedBytes=0 deleteWhen=05", "", "deleteWhen=05"},

@@ -27,8 +27,8 @@ func TestResendsOfTheSameDeadLettersExcludeEachOther(t *testing.T) {
 	const resend = "dlq resend billing --to-topic "
 	meanwhile := &watched{text: "resent to orders", found: sync.OnceFunc(func() {
 		wantCommand(t, c, resend+"--all", exitFailed, "another resend of these messages is running")
-		wantCommand(t, c, resend+"--key 2", exitFailed, "--skip-resent")
-		wantCommand(t, c, resend+"--all --dry-run", exitOK, "3 dead letters would be resent")
+		wantCommand(t, c, resend+"--key 2", exitFailed, "to continue: ")
+		wantCommand(t, c, resend+"--all --dry-run", exitOK, " would be resent")
 		wantCommand(t, c, resend+"--key 0", exitOK, "1 dead letter resent")
 	})}
 	args := against(c, strings.Fields(resend+"--from broker-a:0@1"))
@@ -38,15 +38,12 @@ func TestResendsOfTheSameDeadLettersExcludeEachOther(t *testing.T) {
 	if got := bodies(t, c, "orders"); strings.Join(got, " ") != "m0 m0 m1 m1 m2 m2" {
 		t.Errorf("the topic has %q, want each twice", got)
 	}
-	again := run(t, c, "", strings.Fields(resend+"--all")...)
-	if !strings.Contains(again.out, "3 dead letters resent") || strings.Count(again.err, "add --skip-resent") != 1 {
-		t.Errorf("a later resend must repeat all, with one warning: %+v", again)
-	}
-	for _, selection := range []string{"--key 1", "--offset 0@1"} {
-		one := run(t, c, "", strings.Fields(resend+selection)...)
-		if !strings.Contains(one.out, "1 dead letter resent") || !strings.Contains(one.err, "add --skip-resent") {
-			t.Errorf("%s must repeat the dead letter, with a warning: %+v", selection, one)
+	for selection, count := range map[string]string{"--all": "3 dead letters", "--key 1": "1 dead letter", "--offset 0@1": "1 dead letter"} {
+		later := run(t, c, "", strings.Fields(resend+selection)...)
+		if !strings.Contains(later.out, "0 dead letters resent") || !strings.Contains(later.err, count+" left out") {
+			t.Errorf("%s must leave out what was resent: %+v", selection, later)
 		}
+		wantCommand(t, c, resend+selection+" --again", exitOK, count+" resent")
 	}
 }
 
@@ -57,7 +54,7 @@ func TestResendAndExportWhileABrokerGroupIsStopped(t *testing.T) {
 	const absent = "no broker of broker-b runs"
 	c.Brokers[1].Stop()
 	testrun.Eventually(t, "the group is missed", func() bool { return strings.Contains(run(t, c, "", "group", "list").err, absent) })
-	const resend = "dlq resend billing --all --to-group"
+	const resend = "dlq resend billing --all --to-group --again"
 	for line, done := range map[string]string{resend: "2 dead letters resent", "topic export orders": `"body":"m`} {
 		got := run(t, c, "", strings.Fields(line)...)
 		if got.code != exitFailed || !strings.Contains(got.out, done) || !strings.Contains(got.err, absent+": start") {
@@ -66,7 +63,7 @@ func TestResendAndExportWhileABrokerGroupIsStopped(t *testing.T) {
 		wantCommand(t, c, line+" --broker broker-a", exitOK, done)
 	}
 	wantCommand(t, c, "topic export orders --queue broker-a:0", exitOK, "exported 2 messages")
-	wantCommand(t, c, "dlq resend billing --to-group --offset broker-a:0@0", exitOK, "1 dead letter resent")
+	wantCommand(t, c, "dlq resend billing --to-group --offset broker-a:0@0 --again", exitOK, "1 dead letter resent")
 	c.Brokers[1].Start()
 	wantCommand(t, c, resend+" --broker broker-b", exitOK, "2 dead letters resent")
 }

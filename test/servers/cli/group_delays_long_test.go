@@ -24,7 +24,7 @@ func TestRefusalsNameTheRightAndNoEffect(t *testing.T) {
 	g.do("produce orders a b c")
 	app, viewer := g.keys("acl grant app --consume orders --group billing"), g.keys("user create eve --role viewer")
 	const skip = "offset skip billing orders --queue broker-a:0 --count 1 --dead-letter"
-	for _, words := range []string{skip, "offset skip billing orders"} {
+	for _, words := range []string{skip, "offset skip billing orders --yes"} {
 		if ok, text := g.as(viewer, words); ok || strings.Contains(text, "skipped") || !strings.Contains(text, groupcmd.OffsetRights) {
 			t.Errorf("%s: %s", words, text)
 		}
@@ -43,7 +43,7 @@ func TestRefusalsNameTheRightAndNoEffect(t *testing.T) {
 	g.do("acl grant app --resource Group:* --action List")
 	g.do("acl grant app --resource Cluster:* --action Get")
 	g.expect(app, skip, true, "1 message skipped")
-	g.expect(app, "offset skip billing orders", true, "2 messages skipped")
+	g.expect(app, "offset skip billing orders --yes", true, "2 messages skipped")
 	g.expect(app, "offset reset billing orders --to beginning", true, "3 messages consumed again")
 }
 

@@ -63,7 +63,7 @@ var groupOperations = map[string]func(r *kindRig, member bool){
 	"outcome of a resend": func(r *kindRig, _ bool) { // as the console shows it
 		ctx, a := r.t.Context(), r.receives("a")
 		r.ask(protocol.ConsumerSendMsgBack, protocol.SendBackRequest{Offset: a.PhysicalOffset, Group: "G", DelayLevel: -1}, nil)
-		r.run("offset skip G T")
+		r.run("offset skip G T --yes")
 		r.shows("dlq list", `\nG `)
 		dead, err := groupadmin.ReadDeadLetters(ctx, r.conn, admin.Target{}, "G")
 		r.must(err)
@@ -95,18 +95,18 @@ var groupOperations = map[string]func(r *kindRig, member bool){
 	},
 	"skip": func(r *kindRig, _ bool) {
 		r.receives("a")
-		r.shows("offset skip G T", " 3 messages skipped")
+		r.shows("offset skip G T --yes", " 3 messages skipped")
 		r.lags(0, 0)
 		r.hasStatus("b", "passed")
 		r.send("d")
 		r.receives("d")
 	},
 	"clone": func(r *kindRig, _ bool) {
-		r.run("offset clone G copy")
+		r.run("offset clone G copy --yes")
 		r.shows("group describe copy", " 3 messages behind")
 	},
 	"new queue": func(r *kindRig, _ bool) {
-		r.run("offset skip G T")
+		r.run("offset skip G T --yes")
 		r.run("topic update T -q 2")
 		r.queues = 2
 		r.send("d", "e")
@@ -118,7 +118,7 @@ var groupOperations = map[string]func(r *kindRig, member bool){
 	"check and delete": func(r *kindRig, _ bool) {
 		r.shows("group check G", "(?i)no (fault|problem)") // waits for the first check of the broker
 		r.run("group check G")
-		r.shows("mqadmin deleteSubGroup -c DefaultCluster -g G -r true", "goddard: group G has . members? connected and 3 messages to consume")
+		r.shows("mqadmin deleteSubGroup -c DefaultCluster -g G -r true", "goddard: group G loses 3 unread messages")
 		if n := r.metric("rocketmq_consumer_lag_messages"); n != 0 {
 			r.t.Errorf("a deleted group has a lag of %d", n)
 		}

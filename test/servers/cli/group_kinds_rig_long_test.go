@@ -9,6 +9,7 @@ import (
 	"fmt"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 )
 
@@ -17,7 +18,15 @@ func (r *kindRig) lags(unread, inFlight int) {
 	r.t.Helper()
 	r.shows("group describe G", fmt.Sprintf(" %d messages? behind", unread))
 	r.shows("group list -l", fmt.Sprintf(`\nG +\d +%d `, unread))
-	r.shows("group delete G --dry-run", fmt.Sprintf(" %d messages? to consume", unread))
+	plan, err := change.Make(r.t.Context(), r.conn, admin.Target{}, &change.DeleteGroup{Group: "G", Offsets: true}, change.Answer{})
+	r.must(err)
+	lost := int64(0)
+	for _, item := range plan.Lost {
+		lost += item.Count
+	}
+	if lost != int64(unread) {
+		r.t.Fatalf("a deletion announces %+v, want %d messages", plan.Lost, unread)
+	}
 	r.shows("mqadmin consumerProgress -g G", fmt.Sprintf(`Diff Total: %d\n.*Inflight Total: %d\n`, unread, inFlight))
 	masters, err := r.conn.Masters(r.t.Context(), admin.Target{})
 	r.must(err)

@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
-	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -43,8 +43,12 @@ func TestGroupsOfLightQueuesCount(t *testing.T) {
 		commit(step.offset)
 		left, err := clusteradmin.ReadRemaining(t.Context(), r.conn, b)
 		r.must(err)
-		_, behind, err := safety.GroupUse(t.Context(), r.conn, admin.Target{}, group)
+		plan, err := change.Make(t.Context(), r.conn, admin.Target{}, &change.DeleteGroup{Group: group, Offsets: true}, change.Answer{})
 		r.must(err)
+		behind := int64(0)
+		for _, item := range plan.Lost {
+			behind += item.Count
+		}
 		if left.Unread[group].Messages != step.unread || left.Empty() != (step.unread == 0) || behind != step.unread {
 			t.Errorf("%+v: a drain waits for %+v, and a deletion warns of %d messages", step, left, behind)
 		}

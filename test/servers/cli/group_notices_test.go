@@ -27,7 +27,7 @@ func TestReplayIsQuietAndDeletionWarns(t *testing.T) {
 			t.Fatalf("%s: %+v", words, got)
 		}
 	}
-	if got := run(t, c, "", "group", "delete", "billing"); got.code != exitOK || !strings.Contains(got.err, "to consume") {
+	if got := run(t, c, "", "group", "delete", "billing"); got.code != exitFailed || !strings.Contains(got.err, "unread message") {
 		t.Errorf("deletion without a terminal: %+v", got)
 	}
 }

@@ -59,7 +59,7 @@ func TestCommandsThatCouldRemoveUnreadMessages(t *testing.T) {
 	for _, s := range []invocation{
 		{"its own time again", "topic update orders --retention 1d", exitOK, `.*`, ""},
 		{"--yes", "topic update orders --retention default --yes", exitOK, `.*`, loss},
-		{"a deletion", "topic delete orders", exitOK, `.*`, "topic orders has 4 unread messages"},
+		{"a deletion", "topic delete orders", exitFailed, "", loss},
 	} {
 		s.run(t, c, "")
 	}

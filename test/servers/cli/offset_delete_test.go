@@ -22,13 +22,13 @@ func TestOffsetDeleteEndsAHold(t *testing.T) {
 	must(t, c, "", "topic", "create", "clicks", "--queues", "1")
 	must(t, c, "", "group", "create", "billing")
 	must(t, c, "", "produce", "clicks", "a", "b", "c")
-	must(t, c, "", "offset", "skip", "billing", "clicks", "--queue", "broker-a:0", "--count", "1")
+	must(t, c, "", "offset", "skip", "billing", "clicks", "--queue", "broker-a:0", "--count", "1", "--yes")
 	for _, s := range []invocation{
 		{"no such topic", "offset delete billing clickz", exitFailed, "", "does not exist"},
 		{"no such group", "offset delete biling clicks", exitFailed, "", "has no offsets"},
 		{"a dry run", "offset delete billing clicks --dry-run", exitOK, `Group billing has 2 unread messages.*`, ""},
 		{"the hold", "topic describe clicks", exitOK, `.*hold the log:\n.*broker-a +billing +2 .*`, ""},
-		{"the deletion", "offset delete billing clicks", exitOK, `offsets of .* deleted at broker-a .*`, "2 unread"},
+		{"the deletion", "offset delete billing clicks --yes", exitOK, `offsets of .* deleted at broker-a .*`, "2 unread"},
 		{"no hold", "topic describe clicks", exitOK, `.*Consumer groups: none\n`, ""},
 	} {
 		s.run(t, c, "")

@@ -76,7 +76,8 @@ func TestOneCommandEndsTheHoldsOfManyGroups(t *testing.T) {
 		{"no such topic", "offset release orderz", exitFailed, "", "orderz"},
 		{"a dry run", "offset release orders --dry-run", exitOK, `.*billing .*add the topic to hold.except.*pod-9 .*delete its offsets\ndry run.*`, lasting},
 		{"its JSON", "offset release orders --dry-run --output json", exitOK, `.*"group":"pod-9".*"step":"delete_offsets","changed":false.*`, lasting},
-		{"the remedy", "offset release orders", exitOK, `.*ended 3\d of 3\d holds\n`, lasting},
+		{"no answer", "offset release orders", exitFailed, `.*`, "with --yes"},
+		{"the remedy", "offset release orders --yes", exitOK, `.*ended 3\d of 3\d holds\n`, lasting},
 		{"what is left", "topic describe orders", exitOK, `.*STATE\nbroker-a +recent +1 [^\n]*\n`, ""},
 		{"the other topic", "topic describe refunds", exitOK, `.*STATE\n.*broker-a +billing +1 .*`, ""},
 	} {

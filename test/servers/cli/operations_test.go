@@ -50,11 +50,11 @@ func TestOffsetCommands(t *testing.T) {
 	for _, s := range []invocation{
 		{"what skipping would do", "offset skip billing orders --dry-run", exitOK,
 			head + `orders  broker-a:0  0       3           0      3\nGroup billing: 0 messages consumed again, 3 messages skipped\ndry run: nothing was changed\n`, ""},
-		{"skip one message", "offset skip billing orders --queue broker-a:0 --count 1", exitOK, head + `orders  broker-a:0  0       1           0      1\n.*1 message skipped\n` + done, ""},
-		{"skip the rest", "offset skip billing orders", exitOK, head + `orders  broker-a:0  1       3 .*` + done, ""},
+		{"skip one message", "offset skip billing orders --queue broker-a:0 --count 1 --yes", exitOK, head + `orders  broker-a:0  0       1           0      1\n.*1 message skipped\n` + done, ""},
+		{"skip the rest", "offset skip billing orders --yes", exitOK, head + `orders  broker-a:0  1       3 .*` + done, ""},
 		{"back to an offset", "offset reset billing orders --to 1 --queue broker-a:0 -o json", exitOK,
 			`{"group":"billing","topic":"orders","broker":"broker-a","queue":0,"from":3,"to":1,"again":2,"skipped":0,"changed":true}\n`, ""},
-		{"copy", "offset clone billing audit", exitOK, head + `orders  broker-a:0  0       1 .*` + done, ""},
+		{"copy", "offset clone billing audit --yes", exitOK, head + `orders  broker-a:0  0       1 .*` + done, ""},
 		{"back to a time", "offset reset audit orders --to 1h", exitOK, head + `orders  broker-a:0  1       0           1      0\n.*` + done, ""},
 		{"no position", "offset reset billing orders", exitUsage, "", "use --to"},
 		{"no time", "offset reset billing orders --to soon", exitUsage, "", "--to soon"},
@@ -63,8 +63,8 @@ func TestOffsetCommands(t *testing.T) {
 		{"all groups", "group list -l", exitOK, `GROUP    MEMBERS  LAG  WAITING  CONSUMED/S\naudit    0        3    \d+s       0.0\nbilling  0        2 .*`, ""},
 		{"who has a message", "message get --key k --topic orders --groups", exitOK,
 			`.*GROUP +MESSAGE\naudit    not consumed yet\nbilling  consumed or skipped\n.*billing  not consumed yet\n`, ""},
-		{"what would be deleted", "group delete audit --dry-run", exitOK, `audit would be deleted at broker-a \(\S+\); the group has 0 members connected and 3 messages to consume\n`, ""},
-		{"with its messages", "topic delete orders --dry-run", exitOK, `orders would be deleted at broker-a \(\S+\): 3 unread messages\n`, ""},
+		{"what would be deleted", "group delete audit --dry-run", exitOK, `audit would be deleted at broker-a \(\S+\)\n  group audit loses 3 unread messages of topic orders\n`, ""},
+		{"with its messages", "topic delete orders --dry-run", exitOK, `orders would be deleted at broker-a \(\S+\)\n  group audit loses 3 unread messages\n.*stored messages that are deleted: 3\n`, ""},
 		{"the result", "group describe audit", exitOK, `Group audit: 0 members, 3 messages behind\n.*`, ""},
 	} {
 		s.run(t, c, "")
@@ -127,7 +127,7 @@ func TestClusterChanges(t *testing.T) {
 		t.Errorf("exit %d, said %q", code, &errOut)
 	}
 	for _, s := range []invocation{
-		{"the message is skipped", "offset skip billing orders", exitOK, `.*1 message skipped.*`, ""},
+		{"the message is skipped", "offset skip billing orders --yes", exitOK, `.*1 message skipped.*`, ""},
 		{"drain it", "broker drain broker-b --settle 1ms", exitOK, `broker-b \(\S+\): it has nothing to deliver and can be stopped\n`, "waiting for producers to use other brokers"},
 		{"use it again", "broker drain broker-b --undo", exitOK, `broker-b \(\S+\): producers can write to it again\n`, ""},
 	} {

@@ -83,7 +83,7 @@ func TestLagAndResetOfPopGroup(t *testing.T) {
 		{"as JSON", "group describe workers -o json", exitOK, `.*"queue":1,"offset":0,"next":4,"lag":2,"inFlight":1}\],"lag":2,"inFlight":1}\n`, ""},
 		{"in the list", "group list -l", exitOK, `GROUP  MEMBERS  LAG  WAITING  CONSUMED/S  IN FLIGHT\nworkers  1  2  \S+  \S+  1\n`, ""},
 		{"the list as JSON", "group list -l -o json", exitOK, `{"group":"workers","members":1,"lag":2,.*,"inFlight":1}\n`, ""},
-		{"before a deletion", "group delete workers --dry-run", exitOK, `.* and 2 messages to consume\n`, ""},
+		{"before a deletion", "group delete workers --dry-run", exitOK, `.*group workers loses 2 unread messages of topic jobs\n.*`, ""},
 		{"what skipping would do", "offset skip workers jobs --dry-run", exitOK, `.*0 messages consumed again, 2 messages skipped\ndry run: nothing was changed\n`, ""},
 		{"a reset to the offset that the group has", "offset reset workers jobs --to beginning", exitOK, `.*2 messages consumed again, 0 messages skipped\n.*`, ""},
 	} {
@@ -91,7 +91,7 @@ func TestLagAndResetOfPopGroup(t *testing.T) {
 	}
 	g.receives("a")
 	g.receives("b")
-	must(t, g.cluster, "", "offset", "skip", "workers", "jobs")
+	must(t, g.cluster, "", "offset", "skip", "workers", "jobs", "--yes")
 	g.until("group describe workers", " 0 messages behind")
 	must(t, g.cluster, "", "produce", "jobs", "e")
 	g.receives("e")
@@ -103,7 +103,7 @@ func TestSkipIncludesRetriesOfPopGroup(t *testing.T) {
 	g.must(g.ChangeInvisible(g.ctx, g.a, time.Millisecond))
 	g.until("group describe workers", "%RETRY%workers_jobs")
 	g.until("offset skip workers jobs --dry-run", " 2 messages skipped")
-	must(t, g.cluster, "", "offset", "skip", "workers", "jobs")
+	must(t, g.cluster, "", "offset", "skip", "workers", "jobs", "--yes")
 	g.until("group describe workers", " 0 messages behind")
 	must(t, g.cluster, "", "produce", "jobs", "e")
 	g.receives("e")

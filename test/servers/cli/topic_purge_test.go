@@ -22,8 +22,8 @@ func TestTopicPurge(t *testing.T) {
 	must(t, c, "", "topic", "create", "orders", "--queues", "1")
 	must(t, c, "", "group", "create", "billing")
 	must(t, c, "", "produce", "orders", "a", "b", "c")
-	must(t, c, "", "offset", "skip", "billing", "orders", "--queue", "broker-a:0", "--count", "1")
-	const unread = "includes 2 unread messages"
+	must(t, c, "", "offset", "skip", "billing", "orders", "--queue", "broker-a:0", "--count", "1", "--yes")
+	const unread = "group billing loses 2 unread messages"
 	for _, s := range []invocation{
 		{"no answer", "topic purge orders", exitFailed, "", "Remove 3 messages from topic orders? [y/N] \ngoddard: "},
 		{"an empty time", "topic purge orders -y --before=", exitUsage, "", "--before"},

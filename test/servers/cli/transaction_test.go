@@ -85,7 +85,7 @@ func TestTransactionCommands(t *testing.T) {
 		{"commit an id of a group", "transaction commit --group shop " + ids[0], nil, "an ID cannot be used together with --group"},
 		{"commit", "transaction commit " + ids[0], []string{ids[0] + "  topic orders  committed\n"}, ""},
 		{"commit what has ended", "transaction commit " + ids[0], nil, ids[0] + ": there is no such pending transaction"},
-		{"roll back, one that has ended too", "transaction rollback -o json " + ids[1] + " " + ids[0], []string{`{"id":"` + ids[1] + `","topic":"orders","broker":"broker-`, `"done":"rolled back"}`}, ids[0] + ": there is no such"},
+		{"roll back, one that has ended too", "transaction rollback --yes -o json " + ids[1] + " " + ids[0], []string{`{"id":"` + ids[1] + `","topic":"orders","broker":"broker-`, `"done":"rolled back"}`}, ids[0] + ": there is no such"},
 		{"commit young ones of a group", "transaction commit --group shop", []string{"no pending transaction is older than 1m0s\n"}, ""},
 		{"commit all of a group", "transaction commit --group shop --older-than 0s", []string{ids[2] + "  topic orders  committed\n", ids[3] + "  topic orders  committed\n"}, ""},
 		{"list the rest", "transaction list -o json", []string{other}, ""},

@@ -21,7 +21,7 @@ func TestCommandsAndMqadminWarnAlike(t *testing.T) {
 		"1 unread message in 1 queue": {update + "-r 1 -w 1"},
 		"nobody could read":           {update + "-r 2 -w 3"},
 		"older than 1 hour":           {"topic update T --attribute reserve.time=1", update + "-r 2 -w 2 -a +reserve.time=1"},
-		"has 1 unread message":        {"mqadmin deleteTopic -c DefaultCluster -t T"},
+		"loses 1 unread message":      {"mqadmin deleteTopic -c DefaultCluster -t T"},
 		"soon delete older messages":  {"mqadmin updateBrokerConfig -c DefaultCluster -k fileReservedTime -v 1"},
 	} {
 		for _, line := range lines {

@@ -75,7 +75,7 @@ func TestSkipOfAMessageThatBlocksItsQueue(t *testing.T) {
 		place  string
 		status int
 	}{{"broker-a:0@3", http.StatusConflict}, {"broker-a:0@2", http.StatusOK}, {"broker-a:0@2", http.StatusConflict}} {
-		if status, text := r.call("POST", "/groups/billing/skip", map[string]any{"topic": "orders", "place": step.place}, nil); status != step.status {
+		if status, text := r.call("POST", "/groups/billing/skip", map[string]any{"topic": "orders", "place": step.place, "confirm": "yes"}, nil); status != step.status {
 			t.Fatalf("skip %s: %d %s, want %d", step.place, status, text, step.status)
 		}
 	}

@@ -110,7 +110,7 @@ func TestSlowMemberAfterReset(t *testing.T) {
 		r.must("GET", "/groups/readers", nil, &page)
 		return len(page.Consumers) == 1 && page.Consumers[0].Waiting > 1
 	})
-	r.must("PUT", "/groups/readers/offsets", map[string]any{"topic": "events", "to": "end"}, nil)
+	r.must("PUT", "/groups/readers/offsets", map[string]any{"topic": "events", "to": "end", "confirm": "yes"}, nil)
 	older := func() bool {
 		page = groupops.GroupPage{}
 		r.must("GET", "/groups/readers", nil, &page)
@@ -152,7 +152,7 @@ func TestSkippedMessagesAreNotConsumed(t *testing.T) {
 		return 0
 	}
 	testrun.Eventually(t, "the console knows the unread messages", func() bool { return lag() == 203 })
-	r.must("PUT", "/groups/readers/offsets", map[string]any{"topic": "events", "to": "end"}, nil)
+	r.must("PUT", "/groups/readers/offsets", map[string]any{"topic": "events", "to": "end", "confirm": "yes"}, nil)
 	// Several looks at the cluster follow. None of them may take the new offset for consumption.
 	testrun.Eventually(t, "the console knows the new offset", func() bool { return lag() == 0 })
 	for last, looks := snapshot().At, 0; looks < 5; time.Sleep(time.Millisecond) {
@@ -324,7 +324,7 @@ func TestResendAtTheSameTime(t *testing.T) {
 		return !state.Running()
 	})
 	r.console.Jobs.Mark("workers", topicadmin.Place{Broker: "broker-a"})
-	r.must("DELETE", "/topics/"+url.PathEscape(dead), nil, nil)
+	r.must("DELETE", "/topics/"+url.PathEscape(dead)+"?confirm=yes", nil, nil)
 	if r.console.Jobs.HasResent("workers") {
 		t.Error("dead letters that were deleted with their topic count as resent")
 	}

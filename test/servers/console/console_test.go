@@ -264,7 +264,7 @@ func TestFindResendAndDelete(t *testing.T) {
 		return slices.ContainsFunc(page.Events, func(e messageops.Event) bool { return strings.HasPrefix(e.Text, "Sent again") }) &&
 			slices.ContainsFunc(page.Events, func(e messageops.Event) bool { return e.Path == path })
 	})
-	r.must("DELETE", "/topics/orders", nil, nil)
+	r.must("DELETE", "/topics/orders?confirm=yes", nil, nil)
 	if status, _ := r.call("GET", "/topics/orders", nil, nil); status != http.StatusNotFound {
 		t.Errorf("a deleted topic: status %d", status)
 	}
@@ -412,7 +412,7 @@ func TestResendFromThePageOfADeadLetter(t *testing.T) {
 		t.Errorf("the groups of the copy: %+v", page.Groups)
 	}
 	// New dead letters get the places of deleted ones.
-	r.must("DELETE", "/dead-letters/workers", nil, nil)
+	r.must("DELETE", "/dead-letters/workers?confirm=yes", nil, nil)
 	if n := r.console.Jobs.CountResent("workers", []topicadmin.QueueSpan{{Broker: admin.Broker{Name: "broker-a"}, End: 100}}); n != 0 {
 		t.Errorf("%d deleted dead letters count as resent", n)
 	}
@@ -430,7 +430,7 @@ func TestResetOffsets(t *testing.T) {
 	if r.must("GET", "/groups/readers/offsets?topic=events&to=end", nil, &plan); plan.Skipped != 5 || plan.Again != 0 || plan.First.IsZero() || plan.Last.Before(plan.First) {
 		t.Errorf("to the end: %+v", plan)
 	}
-	r.must("PUT", "/groups/readers/offsets", map[string]any{"topic": "events", "to": "end"}, nil)
+	r.must("PUT", "/groups/readers/offsets", map[string]any{"topic": "events", "to": "end", "confirm": "yes"}, nil)
 	if r.must("GET", "/groups/readers/offsets?topic=events&to=beginning", nil, &plan); plan.Again != 5 || plan.First.IsZero() {
 		t.Errorf("back to the beginning: %+v", plan)
 	}

@@ -112,7 +112,7 @@ func TestOrderedMemberNeedsARestartAfterASkip(t *testing.T) {
 	if page := h.page("/groups/billing"); b.Remedy != "skip-and-restart" || !strings.Contains(page, "needs a restart after it") {
 		t.Errorf("%+v:\n%s", b, page)
 	}
-	skip := map[string]any{"topic": "orders", "place": b.Message.Place}
+	skip := map[string]any{"topic": "orders", "place": b.Message.Place, "confirm": "yes"}
 	if _, text := h.call("POST", "/groups/billing/skip", skip, nil); !strings.Contains(text, "needs a restart") {
 		t.Errorf("the skip: %s", text)
 	}

@@ -60,6 +60,6 @@ func TestLiteGroup(t *testing.T) {
 			t.Errorf("%s lacks %q:\n%s", path, want, page)
 		}
 	}
-	r.must("PUT", "/groups/readers/offsets", map[string]any{"topic": "chats", "to": "end"}, nil)
+	r.must("PUT", "/groups/readers/offsets", map[string]any{"topic": "chats", "to": "end", "confirm": "yes"}, nil)
 	lags(0)
 }

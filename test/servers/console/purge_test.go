@@ -24,7 +24,7 @@ func TestPurgeTopic(t *testing.T) {
 	var old, plan, all, after topicops.PurgeResult
 	r.must("POST", "/topics/orders/purge", map[string]any{"before": "1h"}, &old)
 	r.must("GET", "/topics/orders/purge/plan?all=true", nil, &plan)
-	r.must("POST", "/topics/orders/purge", map[string]any{"all": true}, &all)
+	r.must("POST", "/topics/orders/purge", map[string]any{"all": true, "confirm": "yes"}, &all)
 	r.must("GET", "/topics/orders/purge/plan?all=true", nil, &after)
 	if old.Kept != 1 || len(plan.Warnings) != 1 || all.Removed != 1 || after.Removed+after.Kept != 0 {
 		t.Errorf("purge by time %+v, plan %+v, purge of all %+v, plan afterwards %+v", old, plan, all, after)

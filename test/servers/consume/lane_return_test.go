@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
+	planned "github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
-	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -244,9 +244,9 @@ func TestDeletionOfALaneIsExplained(t *testing.T) {
 		r.joins(lane, orders)
 		drain()
 		r.noticed("keep its members running")
-		warnings, err := safety.GroupDeletion(r.Context(), r.admin, everywhere, lane)
+		plan, err := planned.Make(r.Context(), r.admin, everywhere, &planned.DeleteGroup{Group: lane, Offsets: true}, planned.Answer{})
 		r.must(err)
-		if got := fmt.Sprint(warnings); !strings.Contains(got, "go to its base group "+base) {
+		if got := fmt.Sprint(plan.Warnings); plan.NeedsAnswer() || !strings.Contains(got, "go to its base group "+base) {
 			r.Errorf("the warnings are %s", got)
 		}
 	})

@@ -43,7 +43,7 @@ func (w *world) failUntilResent(g *group, toTopic bool) handler {
 				rollBacks = n
 				clear(resent)
 			}
-			job := &messageadmin.ResendJob{Group: g.name, Spans: dead.Spans, ToTopic: toTopic}
+			job := &messageadmin.ResendJob{Group: g.name, Spans: dead.Spans, ToTopic: toTopic, Again: true} // A copy that is not durable is repeated.
 			job.Choice.Skip = func(p topicadmin.Place) bool { return resent[p] }
 			_, _ = messageadmin.Resend(ctx, w.admin(), job, func(r messageadmin.Resent) error {
 				w.model.locked(func() {

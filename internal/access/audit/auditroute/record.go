@@ -46,7 +46,7 @@ func Record(log *audit.Log, gate router.Gate, r router.Route) router.Route {
 				if slices.Contains(copiedBySlaves, r.Code) {
 					e.Repeats, e.Object = audit.Constantly, "from "+e.Address
 				}
-				x.Observer = &pending{log, perObject(e, &x.Request), x.Observer, slices.Contains(ofDirectory, r.Code)}
+				x.Observer = &pending{log, perObject(e, &x.Request), x.Observer, r.Code}
 			}
 			return handle(x)
 		}
@@ -79,10 +79,10 @@ func actionOf(action string, req *remoting.Command) string {
 
 // pending holds the entries of a request without a response.
 type pending struct {
-	log         *audit.Log
-	entries     []audit.Entry
-	next        remoting.Observer // may be nil
-	onlyFailure bool
+	log     *audit.Log
+	entries []audit.Entry
+	next    remoting.Observer // may be nil
+	code    int32             // of the request
 }
 
 // Wrap implements router.WrappingObserver.
@@ -94,17 +94,33 @@ func (p *pending) Answered(resp *remoting.Command, a remoting.Answer) {
 	if resp.Code != protocol.Success && len(p.entries) > 1 {
 		_ = javajson.Unmarshal(resp.Body, &partial) // without such a body, nothing was deleted
 	}
+	failure := failureOf(p.code, resp)
 	for _, e := range p.entries {
-		if resp.Code != protocol.Success && !slices.Contains(partial.Deleted, e.Object) {
-			e.Error = cmp.Or(resp.Remark, protocol.ResponseName(resp.Code))
+		if !slices.Contains(partial.Deleted, e.Object) {
+			e.Error = failure
 		}
-		if e.Error != "" || !p.onlyFailure {
+		if e.Error != "" || !slices.Contains(ofDirectory, p.code) {
 			p.log.Add(e)
 		}
 	}
 	if p.next != nil {
 		p.next.Answered(resp, a)
 	}
+}
+
+// failureOf returns why a request has not made its change, or "". A response can say so despite the code SUCCESS.
+func failureOf(code int32, resp *remoting.Command) string {
+	if resp.Code != protocol.Success {
+		return cmp.Or(resp.Remark, protocol.ResponseName(resp.Code))
+	}
+	if slices.Contains(withSettings, code) && protocol.SettingsOutcomeOf(resp.Remark).Ignored != "" {
+		return resp.Remark
+	}
+	var decision protocol.Decision
+	if resp.Header != nil && header.Decode(header.Collect(resp.Header), &decision) == nil && decision.Skipped {
+		return "the controllers did not answer, so this request changed nothing"
+	}
+	return ""
 }
 
 const (

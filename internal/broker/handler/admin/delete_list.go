@@ -40,7 +40,7 @@ func (h *TopicHandler) RemoveList(x *remoting.Exchange) (*remoting.Command, erro
 		if h.DeletesLater(name) {
 			return nil
 		}
-		return h.Sharing.Master.Remove(metadata.Topics, name, func() error { return h.RemoveAll(name) })
+		return h.Sharing.Master.Remove(metadata.Topics, name, func() error { return h.Removals.RemoveTopics(name) })
 	}), nil
 }
 

@@ -41,6 +41,8 @@ type GroupHandler struct {
 	Lanes   *LaneChanges
 	View    *groupview.View
 	Guard   *lossguard.Guard
+
+	Removals *Removals
 }
 
 // Update serves protocol.UpdateAndCreateSubscriptionGroup.
@@ -233,7 +235,7 @@ func (h *GroupHandler) checkDelete(x *remoting.Exchange, name string) error {
 
 // deletion returns the change that deletes a group, and with clean also its progress.
 func (h *GroupHandler) deletion(name string, clean bool) scoped {
-	change := h.Sharing.deletion(metadata.Groups, name, clean, func() error { return h.Lanes.Canary.RemoveGroup(name, clean) })
+	change := h.Sharing.deletion(metadata.Groups, name, clean, func() error { return h.Removals.RemoveGroup(name, clean) })
 	return h.Lanes.around(change, func() error { return h.Lanes.Canary.CheckDeletion(name) }, name)
 }
 

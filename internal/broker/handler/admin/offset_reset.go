@@ -74,8 +74,11 @@ func (h *ResetHandler) Reset(x *remoting.Exchange) (*remoting.Command, error) {
 	if t == nil {
 		return nil, protocol.Errorf(protocol.TopicNotExist, "Topic %s does not exist", req.Topic)
 	}
+	planned, err := plannedOffsets(x)
+	if err != nil {
+		return nil, err
+	}
 	var table map[protocol.MessageQueue]int64
-	var err error
 	switch lite := h.View.IsLite(req.Group, req.Topic); {
 	case req.ConfirmOnly && !h.Offsets.HasReset(req.RequestID):
 		err = protocol.Errorf(protocol.IllegalOperation,
@@ -86,9 +89,9 @@ func (h *ResetHandler) Reset(x *remoting.Exchange) (*remoting.Command, error) {
 		move := &protocol.LiteMoveHeader{Topic: req.Topic, Group: req.Group, Timestamp: req.Timestamp}
 		table, err = h.moveLite(x.Context(), move, req.RequestID)
 	case cfg.Groups.ServerSideReset || h.View.Pops(req.Group, req.Topic): // members that pop have no offsets
-		table, err = h.resetHere(x.Context(), cfg, t, &req)
+		table, err = h.resetHere(x.Context(), cfg, t, &req, planned)
 	default:
-		table, err = h.resetInMembers(x.Context(), cfg, t, &req)
+		table, err = h.resetInMembers(x.Context(), cfg, t, &req, planned)
 	}
 	if err != nil {
 		return nil, err
@@ -97,8 +100,36 @@ func (h *ResetHandler) Reset(x *remoting.Exchange) (*remoting.Command, error) {
 	return handler.JSON(protocol.ResetOffsetBody{OffsetTable: table}), nil
 }
 
+// plannedOffsets returns the offsets in the body of a reset, by queue id. A tool has shown them to its user, so they
+// replace those for the request's time. Only Goddard's tools send a body.
+func plannedOffsets(x *remoting.Exchange) (map[int32]int64, error) {
+	if len(x.Request.Body) == 0 {
+		return nil, nil
+	}
+	var body protocol.ResetOffsetBody
+	if err := handler.DecodeBody(x, &body); err != nil {
+		return nil, err
+	}
+	planned := map[int32]int64{}
+	for q, offset := range body.OffsetTable {
+		planned[q.QueueID] = offset
+	}
+	return planned, nil
+}
+
+// target returns the offset to which a reset of all queues moves one of them.
+func (h *ResetHandler) target(ctx context.Context, req *protocol.ResetOffsetHeader, planned map[int32]int64, queue int32) (int64, error) {
+	if offset, found := planned[queue]; found {
+		first, end := h.Store.QueueRange(req.Topic, queue)
+		return min(max(offset, first), end), nil
+	}
+	return h.offsetAt(ctx, req.Topic, queue, req.Timestamp)
+}
+
 // resetHere sets the offsets of the group on the broker. Members receive them with their next pull of each queue.
-func (h *ResetHandler) resetHere(ctx context.Context, cfg *brokerconfig.Config, t *topic.Config, req *protocol.ResetOffsetHeader) (map[protocol.MessageQueue]int64, error) {
+func (h *ResetHandler) resetHere(
+	ctx context.Context, cfg *brokerconfig.Config, t *topic.Config, req *protocol.ResetOffsetHeader, planned map[int32]int64,
+) (map[protocol.MessageQueue]int64, error) {
 	if h.Groups.Get(req.Group) == nil {
 		return nil, protocol.Errorf(protocol.SubscriptionGroupNotExist, "Group %s does not exist", req.Group)
 	}
@@ -107,7 +138,7 @@ func (h *ResetHandler) resetHere(ctx context.Context, cfg *brokerconfig.Config, 
 	switch {
 	case req.QueueID == nil || *req.QueueID < 0:
 		for q := range handler.QueueIDs(ctx, t.ReadQueueNums) {
-			if offsets[q], err = h.offsetAt(ctx, req.Topic, q, req.Timestamp); err != nil {
+			if offsets[q], err = h.target(ctx, req, planned, q); err != nil {
 				return nil, err
 			}
 		}
@@ -191,14 +222,16 @@ func (h *ResetHandler) offsetAt(ctx context.Context, topic string, queue int32, 
 
 // resetInMembers sends the new offsets to the connected members, which commit them. It is used if useServerSideResetOffset
 // is false, as in 4.x.
-func (h *ResetHandler) resetInMembers(ctx context.Context, cfg *brokerconfig.Config, t *topic.Config, req *protocol.ResetOffsetHeader) (map[protocol.MessageQueue]int64, error) {
+func (h *ResetHandler) resetInMembers(
+	ctx context.Context, cfg *brokerconfig.Config, t *topic.Config, req *protocol.ResetOffsetHeader, planned map[int32]int64,
+) (map[protocol.MessageQueue]int64, error) {
 	table := map[protocol.MessageQueue]int64{}
 	for q := range handler.QueueIDs(ctx, t.WriteQueueNums) {
 		committed, ok := h.Offsets.Query(req.Topic, req.Group, q)
 		if !ok {
 			return nil, protocol.Errorf(protocol.SystemError, "THe consumer group <%s> not exist", req.Group) // sic
 		}
-		target, err := h.offsetAt(ctx, req.Topic, q, req.Timestamp)
+		target, err := h.target(ctx, req, planned, q)
 		if err != nil {
 			return nil, err
 		}

@@ -45,7 +45,7 @@ type TopicHandler struct {
 	Queues *lossguard.Queues
 
 	Sharing   *Sharing
-	Resends   *ResendHandler
+	Removals  *Removals
 	Registrar *registration.Registrar
 }
 
@@ -305,13 +305,7 @@ func (h *TopicHandler) Remove(x *remoting.Exchange) (*remoting.Command, error) {
 	if h.DeletesLater(req.Topic) {
 		return handler.OK, nil
 	}
-	return h.Sharing.serve(x, h.Sharing.deletion(metadata.Topics, req.Topic, false, func() error { return h.RemoveAll(req.Topic) }))
-}
-
-// RemoveAll deletes topics at this broker, see remove.
-func (h *TopicHandler) RemoveAll(topics ...string) error {
-	defer h.Resends.forget(topics)
-	return h.State.RemoveTopics(topics...)
+	return h.Sharing.serve(x, h.Sharing.deletion(metadata.Topics, req.Topic, false, func() error { return h.Removals.RemoveTopics(req.Topic) }))
 }
 
 // Get serves protocol.GetTopicConfig.

@@ -209,8 +209,15 @@ func ChangeAccessUser(ctx context.Context, c *api.Call, in *accessUserChange) (*
 	return changeAccess(ctx, c, auth.Command{Op: auth.OpUpdate, Name: in.Name, Role: roleNamed(in.Role), Disabled: in.Disabled})
 }
 
-func DeleteAccessUser(ctx context.Context, c *api.Call, in *userQuery) (*api.Done, error) {
-	_, err := changeAccess(ctx, c, auth.Command{Op: auth.OpDelete, Name: in.Name})
+func DeleteAccessUser(ctx context.Context, c *api.Call, in *userRemoval) (*api.Done, error) {
+	u, err := findAccessUser(ctx, c, in.Name)
+	if err == nil {
+		err = in.approve(ctx, c, u)
+	}
+	if err != nil {
+		return nil, err
+	}
+	_, err = changeAccess(ctx, c, auth.Command{Op: auth.OpDelete, Name: in.Name})
 	return &api.Done{Message: c.Say("User %s was deleted.", in.Name), Location: "/access"}, err
 }
 

@@ -4,10 +4,14 @@
 package accessops
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/admin/change"
+	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/console/account"
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/apierror"
@@ -68,6 +72,9 @@ type userChange struct {
 	Role     account.Role `json:"role" enum:"viewer|operator|admin" doc:"new role of the user; default: unchanged"`
 }
 
+// SetPasswordAction is the action in the audit log when an administrator sets a password.
+const SetPasswordAction = "set the password of a user"
+
 func ChangeUser(ctx context.Context, c *api.Call, in *userChange) (*api.Done, error) {
 	if !c.Users.Exists(in.Name) {
 		return nil, apierror.Missing("there is no user %s", in.Name)
@@ -76,6 +83,9 @@ func ChangeUser(ctx context.Context, c *api.Call, in *userChange) (*api.Done, er
 		return nil, errLockOut
 	}
 	err := c.Users.Set(ctx, in.Name, in.Role, in.Password)
+	if err == nil && in.Password != "" { // The entry of the request leaves out the password.
+		c.Record(api.AuditEntry{Time: c.Now(), User: c.User.Name, Address: c.Addr.String(), Action: SetPasswordAction, Object: in.Name})
+	}
 	return &api.Done{Message: c.Say("User %s was changed.", in.Name), Location: "/users"}, err
 }
 
@@ -83,7 +93,29 @@ type userQuery struct {
 	Name string `json:"name" doc:"name of the user"`
 }
 
-func DeleteUser(ctx context.Context, c *api.Call, in *userQuery) (*api.Done, error) {
+type userRemoval struct {
+	userQuery
+	api.Confirming
+}
+
+// approve checks the deletion of a user with some valid keys. It loses no messages, so it needs no confirmation, but
+// a token must cover the keys.
+func (in *userRemoval) approve(ctx context.Context, c *api.Call, u *auth.User) error {
+	keys := int64(len(accessUserOf(u).Keys))
+	text := safety.Say("secret keys that stop working, together with the user's rights: %d", keys)
+	deletion := &change.Known{Name: "delete user " + in.Name, Loss: change.Item{Kind: change.Keys, Count: keys, Text: text}}
+	_, err := c.Approve(ctx, deletion, api.Confirming{DryRun: in.DryRun, Confirm: cmp.Or(in.Confirm, "yes")})
+	return err
+}
+
+func DeleteUser(ctx context.Context, c *api.Call, in *userRemoval) (*api.Done, error) {
+	if !c.Users.Exists(in.Name) {
+		return nil, apierror.Missing("there is no user %s", in.Name)
+	}
+	stored, _ := c.Users.Directory.Find(in.Name) // A user that is only in the console's file has no keys.
+	if err := in.approve(ctx, c, &stored); err != nil {
+		return nil, err
+	}
 	return &api.Done{Message: c.Say("User %s was deleted.", in.Name), Location: "/users"}, c.Users.Remove(ctx, in.Name)
 }
 

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
-	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/budget/usage"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/console/account"
@@ -298,11 +298,13 @@ func ChangeSetting(ctx context.Context, c *api.Call, in *settingChange) (*api.Do
 	if in.All {
 		target.Broker = ""
 	}
-	warnings, _ := safety.Settings(ctx, c.Admin, target, values) // the change itself reports brokers that fail
-	if err := c.RefuseLoss(c.Warn(warnings), in.Forcing); err != nil {
+	set := &change.SetSettings{Values: values}
+	plan, err := c.ApproveAt(ctx, target, set, in.Answer())
+	if err != nil {
 		return nil, err
 	}
-	changes, err := clusteradmin.SetBrokerSettings(admin.Force(ctx, in.Force), c.Admin, target, true, values)
+	_, err = plan.Apply(ctx)
+	changes, warnings := set.Changed, plan.Warnings
 	old := map[string]string{}
 	for _, ch := range changes {
 		old[ch.Server] = config.Shown(in.Key, ch.Old[in.Key])

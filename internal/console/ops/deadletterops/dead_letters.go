@@ -6,8 +6,6 @@ package deadletterops
 import (
 	"cmp"
 	"context"
-	"errors"
-	"net/http"
 	"slices"
 	"time"
 
@@ -16,7 +14,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/console/api"
-	"github.com/goddard-mq/goddard/internal/console/apierror"
 	"github.com/goddard-mq/goddard/internal/console/naming"
 	"github.com/goddard-mq/goddard/internal/console/ops/messageops"
 	"github.com/goddard-mq/goddard/internal/console/ops/topicops"
@@ -72,6 +69,9 @@ func ListDeadLetters(ctx context.Context, c *api.Call, in *deadLetterQuery) (*De
 type letterFilter struct {
 	Reason string `json:"reason" doc:"select only dead letters whose failure reason contains this text, or has this pattern"`
 	Text   string `json:"text" doc:"select only dead letters whose body contains this text"`
+
+	Pattern  string `json:"pattern" doc:"select only dead letters whose failure reason has exactly this pattern, as in the list patterns"`
+	NoReason bool   `json:"noReason" doc:"true selects only dead letters without a failure reason; default: false"`
 }
 
 // Active reports whether the filter excludes anything.
@@ -80,7 +80,14 @@ func (f letterFilter) Active() bool { return f != letterFilter{} }
 // selectLetters returns the selection for the filters of a request.
 func selectLetters(c *api.Call, group string, f letterFilter, state resentFilter) *messageadmin.Selection {
 	skip := func(p topicadmin.Place) bool { return !state.matchesTime(c.Jobs.ResentAt(group, p)) }
-	return &messageadmin.Selection{Reason: f.Reason, Text: f.Text, Decode: messageops.FromGBK, Skip: skip}
+	return &messageadmin.Selection{
+		Reason:   f.Reason,
+		Pattern:  f.Pattern,
+		NoReason: f.NoReason,
+		Text:     f.Text,
+		Decode:   messageops.FromGBK,
+		Skip:     skip,
+	}
 }
 
 // resentFilter selects dead letters by whether they were resent.
@@ -112,98 +119,6 @@ type deadLettersQuery struct {
 // Filtered reports whether the list may lack dead letters of the group.
 func (q *deadLettersQuery) Filtered() bool { return q.Active() || q.State != "" && q.State != "all" }
 
-type resendInput struct {
-	api.GroupName
-	Places []string `json:"places" selects:"true" doc:"positions of the dead letters to resend, each in the form broker:queue@offset; if given, it must not be empty, and reason, text and state are ignored; default: all dead letters that match those filters"`
-	letterFilter
-	ToTopic bool    `json:"toTopic" doc:"true sends the messages to their original topic, where all groups receive them; default: only this group receives them"`
-	Rate    float64 `json:"rate" doc:"maximum number of messages to resend per second; default: no limit"`
-	State   string  `json:"state" enum:"open|resent|all" doc:"which dead letters to resend; open means those that have not been resent yet; default: open"`
-}
-
-// resendConflict returns the refusal of a resend while another one is running.
-func resendConflict(group string) error {
-	return apierror.Refused(http.StatusConflict, "dead letters of group %s are being resent: wait until that ends, or stop the job",
-		group)
-}
-
-// ResendDeadLetters starts a job. The brokers refuse it if another resend has any of its dead letters. RocketMQ's
-// brokers cannot do that, so a console also runs only one job for each group.
-func ResendDeadLetters(ctx context.Context, c *api.Call, in *resendInput) (_ *api.Done, err error) {
-	if !c.Jobs.Reserve(in.Group) {
-		return nil, resendConflict(in.Group)
-	}
-	defer func() {
-		if err != nil {
-			c.Jobs.Release(in.Group)
-		}
-	}()
-	letters, err := groupadmin.ReadDeadLetters(ctx, c.Admin, c.Target, in.Group)
-	topic := protocol.DeadLetterTopic(in.Group)
-	missed, err := messageadmin.Unreached(ctx, c.Admin, c.Target, topic, letters.Spans, err)
-	if err != nil {
-		return nil, err
-	}
-	if len(in.Places) > 0 {
-		missed = nil
-	}
-	if in.Rate < 0 {
-		return nil, apierror.Invalid("rate=%g: want 0 or more", in.Rate)
-	}
-	if err := c.Jobs.Load(ctx, c.Admin, in.Group, letters.Spans); err != nil {
-		return nil, err
-	}
-	state := resentFilter{cmp.Or(in.State, "open")}
-	sel := selectLetters(c, in.Group, in.letterFilter, state)
-	for _, text := range in.Places {
-		place, err := messageops.ParsePlace(text)
-		if err != nil {
-			return nil, err
-		}
-		sel.Only = append(sel.Only, place)
-	}
-	spans, err := messageadmin.Narrow(ctx, c.Admin, letters, sel)
-	if err != nil {
-		return nil, err
-	}
-	if len(in.Places) == 0 && (in.Active() || state.State == "resent" || state.State == "open" && c.Jobs.HasResent(in.Group)) {
-		if spans, err = sel.Exact(ctx, c.Admin, spans, c.Reads); err != nil {
-			return nil, err
-		}
-	}
-	total := int64(0)
-	for i := range spans {
-		total += spans[i].Count()
-	}
-	if total == 0 {
-		return nil, cmp.Or(missed, apierror.Invalid("there is no dead letter to resend"))
-	}
-	job := &messageadmin.ResendJob{Group: in.Group, Spans: spans, ToTopic: in.ToTopic, Rate: in.Rate}
-	if err := job.Check(ctx, c.Admin); err != nil {
-		return nil, err
-	}
-	if len(in.Places) == 0 && state.State == "open" {
-		// Another resend may have ended between the selection and the claim.
-		job.SkipResent = func(*protocol.ResentRange) bool { return true }
-	}
-	if err := job.Claim(ctx, c.Admin); errors.Is(err, protocol.ErrResendRunning) {
-		return nil, resendConflict(in.Group)
-	} else if err != nil {
-		return nil, err
-	}
-	followed, _ := messageadmin.Follow(ctx, c.Admin, c.Target, job) // without it, the outcome is unknown
-	id := c.Jobs.Start(in.Group, c.User.Name, total, followed, func(ctx context.Context, report func(messageadmin.Resent) error) error {
-		memory, release := c.JobMemory("resend job of " + in.Group)
-		defer release()
-		job.Memory = memory
-		_, err := messageadmin.Resend(c.User.Attribute(ctx), c.Admin, job, report)
-		_ = c.Jobs.Load(ctx, c.Admin, in.Group, letters.Spans) // The watcher asks again.
-		return cmp.Or(err, missed)
-	})
-	c.Note("messages", total)
-	return &api.Done{Message: c.Say("Resending dead letters: %d.", total), Location: "/jobs/" + id}, nil
-}
-
 type exportQuery struct {
 	api.GroupName
 	letterFilter
@@ -232,8 +147,13 @@ func ExportDeadLetters(ctx context.Context, c *api.Call, in *exportQuery) (*api.
 	}), nil
 }
 
-func ClearDeadLetters(ctx context.Context, c *api.Call, in *api.GroupName) (*api.Done, error) {
-	if err := topicops.RemoveTopic(ctx, c, protocol.DeadLetterTopic(in.Group)); err != nil {
+type letterRemoval struct {
+	api.GroupName
+	api.Confirming
+}
+
+func ClearDeadLetters(ctx context.Context, c *api.Call, in *letterRemoval) (*api.Done, error) {
+	if _, err := topicops.RemoveTopic(ctx, c, protocol.DeadLetterTopic(in.Group), in.Confirming); err != nil {
 		return nil, err
 	}
 	return &api.Done{Message: c.Deleted("The dead letters of group %s were deleted.", in.Group, false), Location: "/dead-letters"}, nil

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/groupcause"
 	"github.com/goddard-mq/goddard/internal/console/api"
@@ -195,6 +196,7 @@ type skipInput struct {
 	Place      string `json:"place" need:"true" doc:"position of the message, in the form broker:queue@offset; it must be the group's next message in that queue or, with POP, any message that the group has reached but not finished"`
 	DeadLetter bool   `json:"deadLetter" doc:"true also stores the skipped message as a dead letter of the group; default: false"`
 	ID         string `json:"id" doc:"id that the message must have, because a topic that was created again has other messages at the same positions; default: any"`
+	api.Confirming
 }
 
 // checkID returns an error if the message at the place has another id than the request names.
@@ -221,12 +223,14 @@ func SkipMessage(ctx context.Context, c *api.Call, in *skipInput) (*api.Done, er
 	if err := in.checkID(ctx, c); err != nil {
 		return nil, err
 	}
-	plan, err := groupadmin.PlanSkip(ctx, c.Admin, c.Target, groupadmin.Skip{
+	move := &change.Move{Group: in.Group, Topic: in.Topic, Skip: &groupadmin.Skip{
 		Group: in.Group, Topic: in.Topic, Queue: groupadmin.QueueRef{Broker: place.Broker, ID: place.QueueID}, Offset: &place.Offset, Count: 1, DeadLetter: in.DeadLetter,
-	})
+	}}
+	approved, err := c.Approve(ctx, move, in.Confirming)
 	if err == nil {
-		err = setOffsets(ctx, c, plan, in.Place)
+		err = setOffsets(ctx, c, approved, move, in.Place)
 	}
+	plan := move.Offsets
 	if errors.Is(err, groupadmin.ErrNotNext) || err == nil && plan.Changes[0].Skipped() == 0 {
 		return nil, apierror.Refused(http.StatusConflict, "the message at %s is not the next one of group %s: nothing was skipped", in.Place, in.Group)
 	}

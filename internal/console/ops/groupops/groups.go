@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"slices"
 
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
@@ -160,47 +161,46 @@ type groupChange struct {
 	Retries *int32 `json:"retries" doc:"maximum number of times that a failed message is delivered again before it becomes a dead letter; classic push consumers use their own maxReconsumeTimes instead; default: unchanged"`
 	Enabled string `json:"enabled" enum:"true|false" doc:"the text false stops the delivery of messages to the group, and the text true resumes it; default: unchanged"`
 	laneInput
+	api.Confirming
+}
+
+// edit implements change.EditGroup.Edit.
+func (in *groupChange) edit(cfg *protocol.SubscriptionGroupConfig) (*protocol.SubscriptionGroupConfig, error) {
+	oldRetries, wasEnabled := cfg.RetryMaxTimes, cfg.ConsumeEnable
+	if in.Retries != nil {
+		cfg.RetryMaxTimes = *in.Retries
+	}
+	if in.Enabled != "" {
+		cfg.ConsumeEnable = in.Enabled == "true"
+	}
+	var err error
+	cfg.Attributes, err = in.changes(cfg.Attributes)
+	if err != nil || (len(cfg.Attributes) == 0 && cfg.RetryMaxTimes == oldRetries && cfg.ConsumeEnable == wasEnabled) {
+		return nil, err
+	}
+	return cfg, nil
 }
 
 func ChangeGroup(ctx context.Context, c *api.Call, in *groupChange) (*api.DoneWarned, error) {
-	configs, err := groupadmin.Group(ctx, c.Admin, c.Target, in.Group)
-	if err != nil {
+	edit := &change.EditGroup{Group: in.Group, Edit: in.edit}
+	plan, err := c.Approve(ctx, edit, in.Confirming)
+	if err = cmp.Or(checkBaseRight(c, edit.Before.LaneOf()), err); err != nil {
 		return nil, err
 	}
-	if err := checkBaseRight(c, configs.LaneOf()); err != nil {
-		return nil, err
-	}
-	updates, old := groupadmin.GroupConfigs{}, map[string]any{}
+	old := map[string]any{}
 	var limited *protocol.SubscriptionGroupConfig // It is set if the limit of retries changes.
-	for _, broker := range slices.Sorted(maps.Keys(configs)) {
-		cfg := configs[broker]
-		next := cfg.Clone()
-		if in.Retries != nil {
-			next.RetryMaxTimes = *in.Retries
-		}
-		if in.Enabled != "" {
-			next.ConsumeEnable = in.Enabled == "true"
-		}
-		lane, err := in.changes(cfg.Attributes)
-		if err != nil {
-			return nil, err
-		}
-		if len(lane) > 0 {
-			next.Attributes = lane
-		} else if next.RetryMaxTimes == cfg.RetryMaxTimes && next.ConsumeEnable == cfg.ConsumeEnable {
-			continue
-		}
-		if next.RetryMaxTimes != cfg.RetryMaxTimes {
+	for broker, next := range edit.Updates {
+		before := edit.Before[broker]
+		if next.RetryMaxTimes != before.RetryMaxTimes {
 			limited = next
 		}
-		updates[broker] = next
-		old[broker] = map[string]any{"retries": cfg.RetryMaxTimes, "enabled": cfg.ConsumeEnable}
+		old[broker] = map[string]any{"retries": before.RetryMaxTimes, "enabled": before.ConsumeEnable}
 		c.Note("oldValues", old)
 	}
-	if _, err := groupadmin.UpdateGroup(ctx, c.Admin, c.Target, updates); err != nil {
+	if _, err := plan.Apply(ctx); err != nil {
 		return nil, err
 	}
-	if len(updates) == 0 {
+	if len(edit.Updates) == 0 {
 		return &api.DoneWarned{Done: api.Done{Message: c.Say("Nothing to change.")}}, nil
 	}
 	done := &api.DoneWarned{Done: api.Done{Message: c.Say("Group %s was changed.", in.Group)}}
@@ -213,16 +213,21 @@ func ChangeGroup(ctx context.Context, c *api.Call, in *groupChange) (*api.DoneWa
 type groupRemoval struct {
 	api.GroupName
 	Offsets bool `json:"offsets" doc:"true also deletes the group's offsets, so a new group with the same name does not continue from them; default: false"`
+	api.Confirming
 }
 
 func DeleteGroup(ctx context.Context, c *api.Call, in *groupRemoval) (*api.DoneWarned, error) {
-	configs, _ := groupadmin.Group(ctx, c.Admin, c.Target, in.Group) // the change itself reports a missing group
+	configs, _ := groupadmin.Group(ctx, c.Admin, c.Target, in.Group) // The plan reports a missing group.
 	if err := checkBaseRight(c, configs.LaneOf()); err != nil {
 		return nil, err
 	}
-	warnings, _ := safety.GroupDeletion(ctx, c.Admin, c.Target, in.Group) // the change itself reports brokers that fail
-	if _, err := groupadmin.DeleteGroup(ctx, c.Admin, c.Target, in.Group, in.Offsets); err != nil {
+	plan, err := c.Approve(ctx, &change.DeleteGroup{Group: in.Group, Offsets: in.Offsets}, in.Confirming)
+	if err != nil {
 		return nil, err
 	}
-	return &api.DoneWarned{Done: api.Done{Message: c.Deleted("Group %s was deleted.", in.Group, !protocol.IsPredefinedGroup(in.Group)), Location: "/groups"}, Warned: c.Warn(warnings)}, nil
+	if _, err := plan.Apply(ctx); err != nil {
+		return nil, err
+	}
+	text := c.Deleted("Group %s was deleted.", in.Group, !protocol.IsPredefinedGroup(in.Group))
+	return &api.DoneWarned{Done: api.Done{Message: text, Location: "/groups"}, Warned: c.Translate(plan).Costs()}, nil
 }

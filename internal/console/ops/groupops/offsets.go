@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
@@ -37,6 +38,8 @@ type ResetPage struct {
 	Last    time.Time      `json:"lastStored,omitzero" doc:"time at which the newest repeated or skipped message was stored; absent if no such message could be read"`
 
 	OtherSides []string `json:"otherSides,omitempty" doc:"the lanes of the group, or its base; the numbers include their messages, which the reset does not affect"`
+
+	Plan *api.Plan `json:"plan" doc:"what the reset would do"`
 }
 
 // InFuture reports whether the group would continue at a time that is not reached yet.
@@ -51,22 +54,27 @@ type offsetChange struct {
 	Skipped int64  `json:"skipped" doc:"number of unread messages of the queue that the group would skip"`
 }
 
-func (in *resetInput) plan(ctx context.Context, c *api.Call) (*groupadmin.OffsetPlan, error) {
-	if in.To == "time" && in.Time.IsZero() {
+// change checks the parameters, and returns their change.
+func (in *resetInput) change() (*change.Move, error) {
+	if in.To != "time" {
+		in.Time = time.Time{}
+	} else if in.Time.IsZero() {
 		return nil, apierror.Invalid("enter the time at which the group continues")
 	}
-	return groupadmin.PlanReset(ctx, c.Admin, c.Target, in.Group, in.Topic, nil, groupadmin.Position{At: in.Time, Latest: in.To == "end"})
+	return &change.Move{Group: in.Group, Topic: in.Topic, To: &groupadmin.Position{At: in.Time, Latest: in.To == "end"}}, nil
 }
 
 func PreviewReset(ctx context.Context, c *api.Call, in *resetInput) (*ResetPage, error) {
-	if in.To != "time" {
-		in.Time = time.Time{}
-	}
-	plan, err := in.plan(ctx, c)
+	move, err := in.change()
 	if err != nil {
 		return nil, err
 	}
-	p := &ResetPage{Input: *in, Changes: []offsetChange{}, OtherSides: plan.OtherSides}
+	planned, err := c.Preview(ctx, move)
+	if err != nil {
+		return nil, err
+	}
+	plan := move.Offsets
+	p := &ResetPage{Input: *in, Changes: []offsetChange{}, OtherSides: plan.OtherSides, Plan: c.Translate(planned)}
 	for i := range plan.Changes {
 		ch := &plan.Changes[i]
 		p.Changes = append(p.Changes, offsetChange{ch.Broker.Name, ch.QueueID, ch.From, ch.To, ch.Again(), ch.Skipped()})
@@ -106,23 +114,33 @@ func (p *ResetPage) setTimes(ctx context.Context, c *api.Call, changes []groupad
 	}
 }
 
-func ResetOffsets(ctx context.Context, c *api.Call, in *resetInput) (*api.Done, error) {
-	plan, err := in.plan(ctx, c)
+type resetChange struct {
+	resetInput
+	api.Confirming
+}
+
+func ResetOffsets(ctx context.Context, c *api.Call, in *resetChange) (*api.Done, error) {
+	move, err := in.change()
 	if err != nil {
 		return nil, err
 	}
-	if err := setOffsets(ctx, c, plan, ""); err != nil {
+	plan, err := c.Approve(ctx, move, in.Confirming)
+	if err != nil {
+		return nil, err
+	}
+	if err := setOffsets(ctx, c, plan, move, ""); err != nil {
 		return nil, err
 	}
 	return &api.Done{Message: c.Say("Group %s continues at the new offsets.", in.Group), Location: "/groups/" + url.PathEscape(in.Group)}, nil
 }
 
-// setOffsets applies a plan, and records it for the page of the group and for the audit log. For place, see Reset.Place.
-func setOffsets(ctx context.Context, c *api.Call, plan *groupadmin.OffsetPlan, place string) error {
+// setOffsets applies the plan of a move, and records it for the page of the group and for the audit log. For place, see Reset.Place.
+func setOffsets(ctx context.Context, c *api.Call, approved *change.Plan, move *change.Move, place string) error {
+	plan := move.Offsets
 	c.Note("oldOffsets", watch.OldOffsets(plan))
 	// The number of consumed messages is computed from offsets. This entry is for the case that they are read during the change.
 	c.Watcher.Resets.Add(c.Snap.Cluster, &groupadmin.OffsetPlan{Group: plan.Group}, "")
-	brokers, err := groupadmin.SetOffsets(ctx, c.Admin, plan)
+	brokers, err := approved.Apply(ctx)
 	plan.Changes = slices.DeleteFunc(plan.Changes, func(ch groupadmin.OffsetChange) bool { return !slices.Contains(brokers, ch.Broker) })
 	c.Watcher.Resets.Add(c.Snap.Cluster, plan, place)
 	skipped, again := int64(0), int64(0)

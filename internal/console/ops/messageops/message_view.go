@@ -182,6 +182,7 @@ func DownloadBody(ctx context.Context, c *api.Call, in *messageQuery) (*api.Down
 type resendMessageInput struct {
 	messageQuery
 	Group string `json:"group" doc:"the only consumer group that receives the copy; default: all groups of the topic"`
+	Again bool   `json:"again" doc:"true also sends a dead letter that was resent before; default: that is refused"`
 }
 
 func ResendMessage(ctx context.Context, c *api.Call, in *resendMessageInput) (*api.Done, error) {
@@ -192,7 +193,10 @@ func ResendMessage(ctx context.Context, c *api.Call, in *resendMessageInput) (*a
 	if err != nil {
 		return nil, err
 	}
-	job := &messageadmin.ResendJob{Group: in.Group, ToTopic: in.Group == "", Spans: []topicadmin.QueueSpan{span}}
+	job := &messageadmin.ResendJob{Group: in.Group, ToTopic: in.Group == "", Spans: []topicadmin.QueueSpan{span}, Again: in.Again}
+	if !in.Again && naming.KindOf(in.Topic) == naming.KindDead { // Only the console knows what it has resent at Java brokers.
+		job.Choice.Skip = func(p topicadmin.Place) bool { return !c.Jobs.ResentAt(naming.GroupOf(in.Topic), p).IsZero() }
+	}
 	if job.ToTopic && naming.KindOf(in.Topic) == naming.KindDead {
 		job.Group = naming.GroupOf(in.Topic)
 	}
@@ -203,6 +207,9 @@ func ResendMessage(ctx context.Context, c *api.Call, in *resendMessageInput) (*a
 	})
 	if err = cmp.Or(err, result.Err); err != nil {
 		return nil, err
+	}
+	if summary.Skipped > 0 {
+		return nil, apierror.Refused(http.StatusConflict, "the message was resent before: to deliver it once more, ask for it again explicitly (again=true)")
 	}
 	if summary.Sent == 0 {
 		return nil, apierror.Missing("topic %s has no message at %s", in.Topic, in.Place)

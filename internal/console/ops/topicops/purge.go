@@ -5,10 +5,10 @@ package topicops
 
 import (
 	"context"
+	"errors"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/admin/safety"
-	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/apierror"
 	"github.com/goddard-mq/goddard/internal/console/naming"
@@ -28,48 +28,70 @@ type purgeEffect struct {
 	api.Warned
 }
 
+type purgePreview struct {
+	purgeEffect
+	Plan *api.Plan `json:"plan" doc:"what the purge would do"`
+}
+
+type purgeInput struct {
+	purgeRequest
+	api.Confirming
+}
+
 type PurgeResult struct {
 	api.Done
 	purgeEffect
 }
 
-func (in *purgeRequest) plan(ctx context.Context, c *api.Call) (topicadmin.Purges, *purgeEffect, error) {
-	var before *time.Time
+// change checks the parameters, and returns their change.
+func (in *purgeRequest) change() (*change.Purge, error) {
+	purge := &change.Purge{Topic: in.Topic}
 	if !in.Before.IsZero() {
-		before = &in.Before
+		purge.Before = &in.Before
 	}
-	if in.All == (before != nil) {
-		return nil, nil, apierror.Invalid("choose either all messages (all) or a time (before)")
+	if in.All == (purge.Before != nil) {
+		return nil, apierror.Invalid("choose either all messages (all) or a time (before)")
 	}
-	planned, err := topicadmin.PlanPurge(ctx, c.Admin, c.Target, in.Topic, before)
-	if err != nil {
-		return nil, nil, err
-	}
-	warnings, err := c.Planned(safety.TopicPurge(ctx, c.Admin, c.Target, in.Topic, planned))
-	if err != nil {
-		return nil, nil, err
-	}
-	effect := &purgeEffect{Warned: *warnings}
-	effect.Removed, effect.Kept = planned.Count()
-	return planned, effect, nil
+	return purge, nil
+}
+
+func effectOf(purge *change.Purge, plan *api.Plan) purgeEffect {
+	removed, kept := purge.Parts.Count()
+	return purgeEffect{removed, kept, plan.Costs()}
 }
 
 // PlanPurge returns what PurgeTopic would do with the same parameters.
-func PlanPurge(ctx context.Context, c *api.Call, in *purgeRequest) (*purgeEffect, error) {
-	_, effect, err := in.plan(ctx, c)
-	return effect, err
-}
-
-func PurgeTopic(ctx context.Context, c *api.Call, in *purgeRequest) (*PurgeResult, error) {
-	planned, effect, err := in.plan(ctx, c)
+func PlanPurge(ctx context.Context, c *api.Call, in *purgeRequest) (*purgePreview, error) {
+	purge, err := in.change()
 	if err != nil {
 		return nil, err
 	}
-	if _, err := topicadmin.Purge(ctx, c.Admin, in.Topic, planned); err != nil {
+	plan, err := c.Preview(ctx, purge)
+	if err != nil {
 		return nil, err
 	}
+	shown := c.Translate(plan)
+	return &purgePreview{effectOf(purge, shown), shown}, nil
+}
+
+func PurgeTopic(ctx context.Context, c *api.Call, in *purgeInput) (*PurgeResult, error) {
+	purge, err := in.change()
+	if err != nil {
+		return nil, err
+	}
+	plan, err := c.Approve(ctx, purge, in.Confirming)
+	if preview, ok := errors.AsType[*api.PlanError](err); ok && preview.DryRun { // The result has further fields.
+		return &PurgeResult{api.Done{Message: c.Say("Nothing was changed."), Plan: preview.Plan}, effectOf(purge, preview.Plan)}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	if _, err := plan.Apply(ctx); err != nil {
+		return nil, err
+	}
+	effect := effectOf(purge, c.Translate(plan))
 	text := c.Say("Topic %s was purged. Messages removed: %d.", in.Topic, effect.Removed)
-	return &PurgeResult{api.Done{Message: text}, *effect}, nil
+	return &PurgeResult{api.Done{Message: text}, effect}, nil
 }
 
 // Purgeable reports whether the topic is of a kind that brokers can purge.

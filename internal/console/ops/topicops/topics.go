@@ -7,16 +7,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"net/url"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/admin/safety"
@@ -27,7 +24,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/console/naming"
 	"github.com/goddard-mq/goddard/internal/console/watch"
 	"github.com/goddard-mq/goddard/internal/parallel"
-	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -375,133 +371,4 @@ func CreateTopic(ctx context.Context, c *api.Call, in *topicInput) (*api.DoneWar
 		return nil, err
 	}
 	return &api.DoneWarned{Done: api.Done{Message: c.Say("Topic %s was created.", in.Name), Location: "/topics/" + url.PathEscape(in.Name)}, Warned: c.Warn(warnings)}, nil
-}
-
-type topicChange struct {
-	api.TopicName
-	Queues     int32  `json:"queues" doc:"new number of queues at each broker, which must not be smaller than the current number; default: unchanged"`
-	Permission int32  `json:"permission" doc:"new access to the topic: 2 is write only, 4 is read only, and 6 is read and write; default: unchanged"`
-	Retention  string `json:"retention" doc:"new retention time in whole hours, such as 36h or 7d, or the word default to remove the topic's own time; default: unchanged"`
-	dedupChange
-	api.Forcing
-}
-
-// ChangeTopic changes the settings that are given and differ. Queues are added in steps, so that no group misses a message.
-func ChangeTopic(ctx context.Context, c *api.Call, in *topicChange) (*api.DoneWarned, error) {
-	configs, err := topicadmin.TopicConfigs(ctx, c.Admin, c.Target, in.Topic)
-	if err != nil {
-		return nil, err
-	}
-	warnings, err := in.plan(ctx, c, configs)
-	if err != nil {
-		return nil, err
-	}
-	if err := c.RefuseLoss(*warnings, in.Forcing); err != nil {
-		return nil, err
-	}
-	windows := map[string]protocol.Dedup{} // those that change, by broker
-	for broker, cfg := range configs {
-		window, err := in.dedupChange.of(cfg.Attributes)
-		if err != nil {
-			return nil, err
-		}
-		if window != protocol.DedupOf(cfg.Attributes) {
-			windows[broker] = window
-		}
-	}
-	if !protocol.CanDedup(in.Topic) && len(windows) > 0 {
-		return nil, apierror.Invalid("topic %s cannot have a deduplication window", in.Topic)
-	}
-	fewer := false // brokers with fewer queues than wanted
-	for _, broker := range slices.Sorted(maps.Keys(configs)) {
-		fewer = fewer || configs[broker].WriteQueueNums < in.Queues
-	}
-	old := map[string]any{}
-	for broker, cfg := range configs {
-		values := map[string]any{"queues": cfg.WriteQueueNums, "permission": cfg.Perm & 6}
-		if _, changes := windows[broker]; changes {
-			window := protocol.DedupOf(cfg.Attributes)
-			values["dedupSeconds"], values["dedupBy"] = window.Window.Seconds(), window.By()
-		}
-		if in.Retention != "" {
-			values["retention"] = cmp.Or(cfg.Attributes[attr.ReserveTime], topicadmin.DefaultRetention)
-		}
-		old[broker] = values
-	}
-	var changed []string
-	defer func() {
-		if len(changed) > 0 {
-			c.Note("oldValues", old)
-		}
-	}()
-	failed := func(err error) error {
-		if len(changed) > 0 {
-			return fmt.Errorf("%w; already changed: %s", err, strings.Join(changed, ", "))
-		}
-		return err
-	}
-	if fewer {
-		plan, _, err := clusteradmin.PlanExpand(ctx, c.Admin, c.Target, in.Topic, in.Queues)
-		if err != nil {
-			return nil, err
-		}
-		plan = slices.DeleteFunc(plan, func(q topicadmin.QueueChange) bool { return configs[q.Broker.Name] == nil })
-		if _, err := clusteradmin.Expand(ctx, c.Admin, in.Topic, plan); err != nil {
-			return nil, err
-		}
-		changed = append(changed, c.Say("the number of queues to %d", in.Queues))
-		if configs, err = topicadmin.TopicConfigs(ctx, c.Admin, c.Target, in.Topic); err != nil {
-			return nil, failed(err)
-		}
-	}
-	updates := map[string]*protocol.TopicConfig{}
-	for _, broker := range slices.Sorted(maps.Keys(configs)) {
-		next := configs[broker].Clone()
-		next.Attributes = map[string]string{}
-		if in.Permission != 0 && next.Perm&6 != in.Permission {
-			next.Perm, updates[broker] = next.Perm&^6|in.Permission, next
-			changed = append(changed, c.Say("the access at %s", broker))
-		}
-		if window, changes := windows[broker]; changes {
-			next.Attributes, updates[broker] = dedupAttributes(window), next
-			changed = append(changed, c.Say("the deduplication window at %s", broker))
-		}
-		// in.plan has checked the parameter.
-		if differs, _ := setRetention(next.Attributes, configs[broker].Attributes, in.Retention); differs {
-			updates[broker] = next
-			changed = append(changed, c.Say("the retention time at %s", broker))
-		}
-	}
-	if _, err := topicadmin.UpdateTopic(admin.Force(ctx, in.Force), c.Admin, c.Target, updates); err != nil {
-		return nil, failed(err)
-	}
-	if len(changed) == 0 {
-		return &api.DoneWarned{Done: api.Done{Message: c.Say("Nothing to change.")}, Warned: api.Warned{}}, nil
-	}
-	return &api.DoneWarned{Done: api.Done{Message: c.Say("Changed %s.", strings.Join(changed, ", "))}, Warned: *warnings}, nil
-}
-
-func DeleteTopic(ctx context.Context, c *api.Call, in *api.TopicName) (*api.DoneWarned, error) {
-	if c.Snap.KindOf(in.Topic) == naming.KindSystem {
-		return nil, apierror.Invalid("%s is a system topic: brokers need it", in.Topic)
-	}
-	warnings, _ := safety.TopicDeletion(ctx, c.Admin, c.Target, in.Topic) // the change itself reports brokers that fail
-	if err := RemoveTopic(ctx, c, in.Topic); err != nil {
-		return nil, err
-	}
-	text := c.Deleted("Topic %s was deleted.", in.Topic, !protocol.IsRetryTopic(in.Topic) && !protocol.IsDeadLetterTopic(in.Topic))
-	servers, _ := c.Admin.NameServers(ctx) // they were just used
-	if silent := slices.DeleteFunc(servers, func(addr string) bool { return !c.Admin.Silent(addr) }); len(silent) > 0 {
-		text += " " + c.Say("These name servers do not respond, and may list it until they are restarted: %s.", strings.Join(silent, ", "))
-	}
-	return &api.DoneWarned{Done: api.Done{Message: text, Location: "/topics"}, Warned: c.Warn(warnings)}, nil
-}
-
-// RemoveTopic deletes a topic of any kind.
-func RemoveTopic(ctx context.Context, c *api.Call, topic string) error {
-	brokers, err := topicadmin.DeleteTopic(ctx, c.Admin, c.Target, topic)
-	if naming.KindOf(topic) == naming.KindDead {
-		c.Jobs.Forget(naming.GroupOf(topic), brokers) // new dead letters get the same places
-	}
-	return err
 }

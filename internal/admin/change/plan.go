@@ -1,0 +1,227 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package change
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/safety"
+)
+
+// Change is an administrative change. Its value also keeps what Describe has found, for Execute and for the caller.
+type Change interface {
+	// Subject names the change, so that its token confirms no other one.
+	Subject() string
+	// Describe adds the consequences to an empty plan. It changes nothing in the cluster, and is called once for each plan.
+	Describe(ctx context.Context, p *Plan) error
+	// Execute makes the change that Describe has planned last. It returns the brokers that have made it, also with an error.
+	Execute(ctx context.Context, p *Plan) ([]admin.Broker, error)
+}
+
+// Plan holds the consequences of a Change.
+type Plan struct {
+	Admin  *admin.Conn
+	Target admin.Target
+
+	// Lost is what the user must confirm. Effects has the counts that are neither lost nor unaffected.
+	Lost, Stays, Effects []Item
+	Warnings             safety.Warnings
+	// Sending is true if the plan warns that its losses still grow.
+	Sending bool
+
+	change    Change
+	answer    Answer
+	marks     marks
+	growth    int64       // of the sources since the answered plan, see source
+	ifGrowing safety.Text // is the warning of a plan with Sending
+	confirmed bool
+}
+
+// Growing is the kind of the warning of a plan with Sending.
+const Growing safety.Kind = "sending"
+
+// needAnswer has the kinds of warnings that a user must confirm, like a loss.
+var needAnswer = []safety.Kind{
+	safety.Refused, safety.Loss, safety.Unread, safety.Unreadable, safety.LastValues, safety.Unchecked, Objected,
+}
+
+// worthQuestion has further kinds of warnings about which a person is asked. They do not stop a script.
+var worthQuestion = []safety.Kind{
+	safety.InUse, safety.Retention, safety.LiteExpiry, safety.Transactions, safety.Sends, safety.Stall,
+}
+
+// Make returns the plan of a change.
+func Make(ctx context.Context, a *admin.Conn, t admin.Target, c Change, answer Answer) (*Plan, error) {
+	p := &Plan{Admin: a, Target: t, change: c, answer: answer, marks: marks{}}
+	subject := fmt.Sprintf("subject %q at %q %q", c.Subject(), t.Cluster, t.Broker)
+	_, sameChange := p.Earlier(subject)
+	otherChange := answer.seen != nil && !sameChange
+	if otherChange {
+		p.answer = Answer{}
+	}
+	p.Mark(subject, 0)
+	p.ifGrowing = safety.Say("producers are still sending, and what arrives until the change is made is lost too")
+	if err := c.Describe(ctx, p); err != nil {
+		return nil, err
+	}
+	p.Lost = shortened(p.Lost)
+	p.review()
+	p.confirmed = p.confirmed && !otherChange
+	return p, nil
+}
+
+// review compares the plan with the answered one, and completes the marks.
+func (p *Plan) review() {
+	_, wasSending := p.Earlier(string(Growing))
+	allowance := int64(0)
+	if wasSending {
+		allowance = p.growth
+	}
+	exceeds := false
+	for i := range p.Lost {
+		item := &p.Lost[i]
+		announced, _ := p.Earlier(item.name())
+		exceeds = exceeds || item.Count-allowance > announced
+		p.Mark(item.name(), item.Count)
+	}
+	if wasSending || (exceeds && p.growth > 0) {
+		p.Sending = true
+		p.Mark(string(Growing), 0)
+		p.Warn(Growing, p.ifGrowing)
+	}
+	for _, w := range p.Warnings {
+		if slices.Contains(needAnswer, w.Kind) {
+			name := "warning " + string(w.Kind)
+			_, announced := p.Earlier(name)
+			exceeds = exceeds || !announced
+			p.Mark(name, 0)
+		}
+	}
+	p.confirmed = p.answer.all || !exceeds
+}
+
+// Lose adds an item to Lost, unless its count is 0.
+func (p *Plan) Lose(item Item) { p.Lost = with(p.Lost, item) }
+
+// Keep adds an item to Stays, unless its count is 0.
+func (p *Plan) Keep(item Item) { p.Stays = with(p.Stays, item) }
+
+// Cause adds an item to Effects, unless its count is 0.
+func (p *Plan) Cause(item Item) { p.Effects = with(p.Effects, item) }
+
+func with(items []Item, item Item) []Item {
+	if item.Count <= 0 {
+		return items
+	}
+	return append(items, item)
+}
+
+// Warn adds a warning.
+func (p *Plan) Warn(kind safety.Kind, text safety.Text) {
+	p.Warnings = append(p.Warnings, safety.Warning{Kind: kind, Text: text})
+}
+
+// doubt adds a warning if err has kept the plan from counting something.
+func (p *Plan) doubt(err error) {
+	if err != nil && p.Warnings.First(safety.Unchecked) == nil {
+		p.Warnings = append(p.Warnings, safety.CannotCheck(err))
+	}
+}
+
+// Mark stores a number, such as an offset, in the plan's token.
+func (p *Plan) Mark(name string, value int64) { p.marks[keyOf(name)] = value }
+
+// Earlier returns what the answered plan has passed to Mark.
+func (p *Plan) Earlier(name string) (value int64, found bool) {
+	value, found = p.answer.seen[keyOf(name)]
+	return value, found
+}
+
+// Repeats reports whether the user has answered an earlier plan of this change.
+func (p *Plan) Repeats() bool { return p.answer.seen != nil }
+
+// source marks a number that grows with each new message that the change would lose, such as the end of a queue.
+func (p *Plan) source(name string, value int64) {
+	name = "source " + name
+	if earlier, found := p.Earlier(name); found && value > earlier {
+		p.growth += value - earlier
+	}
+	p.Mark(name, value)
+}
+
+// Token returns the text with which a user accepts the plan, see ParseAnswer.
+func (p *Plan) Token() string { return p.marks.token() }
+
+// NeedsAnswer reports whether the change loses something, or could not be checked.
+func (p *Plan) NeedsAnswer() bool { return len(p.Lost) > 0 || p.Warnings.First(needAnswer...) != nil }
+
+// WorthQuestion reports whether a person who has not answered yet should be asked.
+func (p *Plan) WorthQuestion() bool {
+	if p.answer.all || p.Repeats() {
+		return !p.confirmed
+	}
+	movesMessages := slices.ContainsFunc(p.Effects, func(item Item) bool { return item.Kind == Again || item.Kind == DeadLetters })
+	return p.NeedsAnswer() || movesMessages || p.Warnings.First(worthQuestion...) != nil
+}
+
+// Accept replaces the plan with a new one, for a user who has accepted it. Check then tells whether the answer still holds.
+func (p *Plan) Accept(ctx context.Context) error {
+	next, err := Make(ctx, p.Admin, p.Target, p.change, Answer{seen: p.marks})
+	if err == nil {
+		*p = *next
+	}
+	return err
+}
+
+// Check returns an *UnconfirmedError unless the answer covers the plan.
+func (p *Plan) Check() error {
+	if p.confirmed {
+		return nil
+	}
+	return &UnconfirmedError{p}
+}
+
+// Apply makes the change, unless Check fails. It returns the brokers that have made it, also with an error.
+func (p *Plan) Apply(ctx context.Context) ([]admin.Broker, error) {
+	if err := p.Check(); err != nil {
+		return nil, err
+	}
+	lossAccepted := p.Repeats() && p.Warnings.First(safety.Refused) != nil
+	return p.change.Execute(admin.Force(ctx, p.answer.forces || lossAccepted), p)
+}
+
+// Remarks returns the warnings that do not repeat an item of Lost.
+func (p *Plan) Remarks() safety.Warnings {
+	return slices.DeleteFunc(slices.Clone(p.Warnings), func(w safety.Warning) bool {
+		return slices.ContainsFunc(p.Lost, func(item Item) bool { return item.Text.String() == w.String() })
+	})
+}
+
+// Costs returns the losses in the form of warnings, followed by Remarks.
+func (p *Plan) Costs() (all safety.Warnings) {
+	for i := range p.Lost {
+		all = append(all, safety.Warning{Kind: safety.Unread, Text: p.Lost[i].Sentence()})
+	}
+	return append(all, p.Remarks()...)
+}
+
+// UnconfirmedError is the refusal of a change whose plan the user has not accepted.
+type UnconfirmedError struct{ Plan *Plan }
+
+func (e *UnconfirmedError) Error() string {
+	var reasons []string
+	for _, w := range e.Plan.Costs() {
+		if slices.Contains(needAnswer, w.Kind) {
+			reasons = append(reasons, w.String())
+		}
+	}
+	if len(reasons) == 0 {
+		return "nothing was changed, because the confirmation belongs to another change"
+	}
+	return "nothing was changed: " + strings.Join(reasons, "; ")
+}

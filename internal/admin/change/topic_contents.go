@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package change
+
+import (
+	"context"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// reader is the progress of one group in a topic.
+type reader struct {
+	group    string
+	queues   map[protocol.MessageQueue]protocol.OffsetWrapper
+	filtered bool  // the group has a filter for the topic
+	retries  int64 // that are due. Only groups that pop keep their retries by topic
+	arrived  int64 // is the sum of the ends of the queues and of their retry queues
+}
+
+// readersOf returns the progress of the groups of a topic at the plan's target. After an error, some are missing.
+func readersOf(ctx context.Context, p *Plan, topic string) ([]reader, error) {
+	groups, err := topicadmin.TopicGroups(ctx, p.Admin, p.Target, topic)
+	if err != nil {
+		return nil, err
+	}
+	maxLight := int32(1) // The other topics of a group do not matter here.
+	if protocol.IsLMQ(topic) {
+		maxLight = 0
+	}
+	var all []reader
+	for _, group := range groups {
+		progress, err := groupadmin.Backlog(ctx, p.Admin, p.Target.Around(topic), group, maxLight)
+		if err != nil {
+			return all, err
+		}
+		r := reader{group: group, queues: map[protocol.MessageQueue]protocol.OffsetWrapper{}}
+		for q, offsets := range progress.OffsetTable {
+			switch origin, _ := protocol.SplitPopRetryTopic(group, q.Topic); {
+			case q.Topic == topic:
+				r.queues[q] = offsets
+				r.filtered = r.filtered || offsets.Matching != nil
+			case origin == topic:
+				r.retries += offsets.Lag()
+			default:
+				continue
+			}
+			r.arrived += offsets.BrokerOffset
+		}
+		all = append(all, r)
+	}
+	return all, nil
+}
+
+// unread returns the item for count unread messages of the reader.
+func (r *reader) unread(count int64) Item {
+	item := unreadOf(r.group, count)
+	item.IgnoresFilter = r.filtered
+	return item
+}
+
+// waitingFor returns the numbers of timed messages and of undecided transactions of a topic.
+func waitingFor(ctx context.Context, a *admin.Conn, masters []admin.Broker, topic string) (timed, undecided int64, err error) {
+	counts, err := admin.Each("count what waits for topic "+topic, masters, func(b admin.Broker) (messageadmin.Waiting, error) {
+		return messageadmin.WaitingAt(ctx, a, b, topic)
+	})
+	for _, c := range counts {
+		timed += c.Timed
+		undecided += c.Transactions
+	}
+	return timed, undecided, err
+}
