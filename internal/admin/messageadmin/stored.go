@@ -100,7 +100,14 @@ func (m *Stored) OrderKey() string {
 }
 
 // OriginalTopic returns the topic before the message was retried or became a dead letter, "" if it is unknown.
-func (m *Stored) OriginalTopic() string { return m.Property(message.PropRetryTopic) }
+func (m *Stored) OriginalTopic() string {
+	// The retry of a popped message has its topic only in the name of the retry topic.
+	group := m.Property(message.PropOriginGroup)
+	if topic, mark := protocol.SplitPopRetryTopic(group, string(m.Topic)); group != "" && mark != protocol.NotRetried {
+		return topic
+	}
+	return m.Property(message.PropRetryTopic)
+}
 
 // Origin returns the topic that the message was sent to, "" if it is unknown. Retries, dead letters, messages that are delivered later,
 // and those of transactions that were given up are stored in other topics.
