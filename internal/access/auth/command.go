@@ -23,6 +23,7 @@ const (
 	OpDelete Op = "delete"
 	OpGrant  Op = "grant"  // Entries, see User.Grant. With Secret, it creates a user that does not exist
 	OpRevoke Op = "revoke" // Entries, see User.Revoke
+	OpRemove Op = "remove" // Entries, see User.Remove
 	OpImport Op = "import" // replaces role, state, keys and entries
 	// OpConfine replaces the role and the entries, see ConfinedEntries. With Secret, it creates a user that does not exist.
 	OpConfine Op = "confine"
@@ -119,6 +120,10 @@ func (c *Command) apply(u *User, exists bool, now time.Time) error {
 	case OpRevoke:
 		for _, e := range c.Entries {
 			u.Revoke(e)
+		}
+	case OpRemove:
+		for _, e := range c.Entries {
+			u.Remove(e)
 		}
 	case OpRetire:
 		u.Keys = u.Keys[:min(len(u.Keys), 1)]

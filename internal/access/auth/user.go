@@ -195,6 +195,16 @@ func (u *User) Revoke(e Entry) {
 	u.dropEmpty()
 }
 
+// Remove is Revoke for only those entries that have the same addresses as e.
+func (u *User) Remove(e Entry) {
+	for i := range u.Entries {
+		if old := &u.Entries[i]; e.Overlaps(*old) && slices.Equal(old.Sources, e.Sources) {
+			old.Actions &^= e.Actions
+		}
+	}
+	u.dropEmpty()
+}
+
 func (u *User) dropEmpty() {
 	u.Entries = slices.DeleteFunc(u.Entries, func(e Entry) bool { return e.Actions == 0 })
 }
