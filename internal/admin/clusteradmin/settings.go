@@ -28,6 +28,7 @@ type SettingsChange struct {
 	Old     map[string]string // the changed settings before
 	New     map[string]string // their values after UnsetBrokerSettings
 	Restart bool              // the change takes effect after a restart of the server
+	Warning string            // such as that a value has no effect; "" if there is none
 }
 
 // SetBrokerSettings changes settings at all masters of a target, and also at its slaves if slaves is set. A setting that a server
@@ -190,6 +191,7 @@ func changeSettings(ctx context.Context, a *admin.Conn, servers []admin.Settings
 			a.Notice("%s: %s", done.Server, outcome.Warning)
 		}
 		done.Restart = outcome.Restart
+		done.Warning = outcome.Warning
 		return done, nil
 	})
 	for range len(later) {

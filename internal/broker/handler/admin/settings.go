@@ -308,5 +308,18 @@ func (h *SettingsHandler) setLocked(properties []config.Property, addr string) (
 		}
 	}
 	h.Delay.Accept(&accepted)
+	u.warning = h.unusedOf(accepted.Settings)
 	return u
+}
+
+// unusedOf returns why some of the settings have no effect, or another value than they say. It is "" if none has.
+func (h *SettingsHandler) unusedOf(settings map[string]string) string {
+	var reasons []string
+	for key, why := range h.Config.Configured().Unused() {
+		if _, isSet := settings[key]; isSet {
+			reasons = append(reasons, key+" "+why)
+		}
+	}
+	slices.Sort(reasons)
+	return strings.Join(reasons, ", and ")
 }
