@@ -5,6 +5,7 @@ package console
 
 import (
 	"fmt"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -40,9 +41,9 @@ func (b *browser) takeKey() string {
 
 // TestAccess manages a user in each language, and checks the effect of each step with a client.
 func TestAccess(t *testing.T) {
-	for lang, words := range map[string]struct{ allowed, refused, exists, noQuotas string }{
-		"en": {"Allowed.", "Refused.", "exists already", "no quotas"},
-		"zh": {"允许。", "拒绝。", "已存在", "暂无配额"},
+	for lang, words := range map[string]struct{ allowed, refused, exists, noQuotas, lockedOut string }{
+		"en": {"Allowed.", "Refused.", "exists already", "no quotas", "is locked out"},
+		"zh": {"允许。", "拒绝。", "已存在", "暂无配额", "请联系管理员"},
 	} {
 		t.Run(lang, func(t *testing.T) {
 			s := startServer(t, nil, "--auth")
@@ -59,12 +60,8 @@ func TestAccess(t *testing.T) {
 					t.Fatalf("%s: %v", what, err)
 				}
 			}
-			dialog := func(id string, steps ...step) { b.press("[data-open="+id+"]", ""); b.do(steps...) }
-			save := func() { b.follow("dialog[open] [type=submit]", "") }
+			dialog := func(id string, steps ...step) { b.dialog("[data-open="+id+"]", ""); b.do(steps...) }
 			confirm := func(button string) { b.press(button, ""); b.follow("#ask .danger", "") }
-			choose := func(name, value string) {
-				b.until(fmt.Sprintf(`!!(document.querySelector("dialog[open] [name=%s]").value = %q)`, name, value))
-			}
 			check := func(want string) {
 				b.do(enter("#check [name=resource]", "Topic:orders\r"))
 				b.find("[data-decision]", want)
@@ -80,7 +77,7 @@ func TestAccess(t *testing.T) {
 			check(words.refused)
 			dialog("grant", enter("#grant [name=resource]", "Topic:orders"), click("#grant [value=Pub]"), enter("#grant [name=from]", "127.0.0.1, 10.0.0.0/8"))
 			b.screenshot("access-grant-"+lang, false)
-			save()
+			b.save()
 			dialog("rotate")
 			second := b.takeKey()
 			expect("the old key", first, true)
@@ -91,22 +88,22 @@ func TestAccess(t *testing.T) {
 			expect("the ended key", first, false)
 			for _, disabled := range []bool{true, false} {
 				dialog("change")
-				choose("disabled", fmt.Sprint(disabled))
-				choose("role", "viewer")
-				save()
+				b.set("disabled", fmt.Sprint(disabled))
+				b.set("role", "viewer")
+				b.save()
 				expect("after a change of the state", second, !disabled)
 			}
 			dialog("password", enter("#password input", "correct horse"))
-			save()
+			b.save()
 			b.open("/users")
 			b.find("td", "shop")
 
 			b.open("/quotas")
 			dialog("create", enter("#create [name=name]", "shop"), enter("#create [name=messages]", "777"))
-			save()
-			dialog("change-0", enter("#change-0 [name=bytes]", "204800"))
+			b.save()
+			dialog("change-user-shop", enter("#change-user-shop [name=bytes]", "204800"))
 			b.screenshot("quota-dialog-"+lang, false)
-			save()
+			b.save()
 			b.find("td", "777")
 			b.find("td", "iB")
 			for _, width := range []int64{390, 1360} {
@@ -120,11 +117,21 @@ func TestAccess(t *testing.T) {
 			confirm("td form button")
 			b.find(".empty", words.noQuotas)
 
+			s.must(t, "POST", "/access/shop/rights", object{"resource": "Topic:orders", "actions": []string{"Pub"}, "from": "192.0.2.1"}, nil)
 			b.open("/access/shop")
 			confirm("#rights td button")
+			b.until(`(rows => rows.length === 1 && rows[0].innerText.includes("192.0.2.1"))(document.querySelectorAll("#rights tbody tr"))`)
 			expect("after the right was removed", second, false)
-			dialog("delete", enter("#delete input", "shop"))
-			save()
+			s.must(t, "PUT", "/access/shop", object{"disabled": true}, nil)
+			b.open("/users")
+			b.find("td .badge.bad", "")
+			form := url.Values{"name": {"shop"}, "password": {"correct horse"}}.Encode()
+			b.until(`!!fetch("login", { method: "POST", body: new URLSearchParams("` + form + `") }).then(r => r.text()).then(text => window.page = text)`)
+			b.until(`window.page.includes("` + words.lockedOut + `")`)
+			b.open("/access/shop")
+			dialog("delete", enter("#delete [data-confirm]", "shop"))
+			b.find("#delete .lost", "") // its key
+			b.save()
 			b.until(`!document.querySelector("table").innerText.includes("shop")`)
 			if err := s.call("DELETE", "/access/admin", nil, nil); err == nil || !strings.Contains(err.Error(), "lock yourself out") {
 				t.Errorf("an administrator deletes itself: %v", err)

@@ -54,11 +54,12 @@ func TestChangeIsNotSentIfItsPlanFails(t *testing.T) {
 	var changes atomic.Int32
 	forward := httputil.NewSingleHostReverseProxy(target)
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if body := planError.Load(); body != nil && strings.HasSuffix(r.URL.Path, "/plan") {
+		isPlan := strings.Contains(r.URL.Path, "/plans/")
+		if body := planError.Load(); body != nil && isPlan {
 			http.Error(w, *body, http.StatusBadGateway)
 			return
 		}
-		if r.Method == http.MethodPut {
+		if r.Method == http.MethodPut && !isPlan {
 			changes.Add(1)
 		}
 		forward.ServeHTTP(w, r)
@@ -69,8 +70,8 @@ func TestChangeIsNotSentIfItsPlanFails(t *testing.T) {
 	b := openBrowser(t, s)
 	b.login()
 	b.open("/topics/orders")
-	b.press("[data-open=settings]", "")
-	b.until(`!!(document.querySelector("#settings [name=queues]").value = "2")`)
+	b.dialog("[data-open=settings]", "")
+	b.set("queues", "2")
 	for body, want := range map[string]string{`{"error":"timeout"}`: "timeout", "<html>": "The server does not respond"} {
 		planError.Store(&body)
 		b.press("#settings [type=submit]", "")

@@ -4,6 +4,9 @@
 package console
 
 import (
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -54,4 +57,22 @@ func TestFailingBackups(t *testing.T) {
 	b.login()
 	b.find("main", "<b>no directory are late")
 	b.inEachLanguage("backups-failing", "/backups", "not a directory", "上次备份失败")
+}
+
+func TestBackupsToAnS3ServiceThatRefuses(t *testing.T) {
+	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusForbidden)
+		_, _ = io.WriteString(w, "<Error><Code>AccessDenied</Code><Message>Access Denied</Message></Error>")
+	}))
+	t.Cleanup(service.Close)
+	const secret = "the-secret-of-the-bucket"
+	t.Setenv("AWS_ACCESS_KEY_ID", "backups")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", secret)
+	b := openBrowser(t, startServer(t, nil, "--set", "backupURL=s3://backups/goddard?region=us-east-1&endpoint="+service.URL))
+	b.login()
+	b.open("/backups")
+	b.find("h2", "s3://backups/goddard")
+	b.find("td", "last attempt failed")
+	b.find("td", "Denied")
+	b.until(`!document.body.innerHTML.includes("` + secret + `")`)
 }

@@ -11,15 +11,7 @@ import (
 // An open page applies to the cluster that it shows, also after another window has selected another cluster.
 func TestClusterOfPage(t *testing.T) {
 	s := startServer(t, nil, "--set", "brokerClusterName=east")
-	cmd := goddard("broker", "--data", t.TempDir(), "--broker-listen", "127.0.0.1:0", "--http-listen", "", "-n", s.nameServer,
-		"--set", "brokerName=second", "--set", "brokerClusterName=west")
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-	})
+	s.startBroker(t, "--set", "brokerName=second", "--set", "brokerClusterName=west")
 	topic := func(cluster string) error { return s.call("GET", "/topics/orders?cluster="+cluster, nil, nil) }
 	for _, cluster := range []string{"east", "west"} {
 		for end := time.Now().Add(timeout); ; time.Sleep(50 * time.Millisecond) {

@@ -12,16 +12,9 @@ import (
 // TestBrokerFailure freezes a broker and kills it, while an operator looks at the console.
 func TestBrokerFailure(t *testing.T) {
 	s := startServer(t, nil)
-	cmd := goddard("broker", "--data", t.TempDir(), "--broker-listen", "127.0.0.1:0", "--http-listen", "", "-n", s.nameServer, "--set", "brokerName=second")
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-	})
+	second := s.startBroker(t, "--set", "brokerName=second")
 	signal := func(s os.Signal) {
-		if err := cmd.Process.Signal(s); err != nil {
+		if err := second.Signal(s); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -129,6 +129,31 @@ func (s *server) call(method, path string, body, result any) error {
 	return json.Unmarshal(data, result)
 }
 
+// object is the body of a request.
+type object = map[string]any
+
+// must is call for a request that has to succeed.
+func (s *server) must(t *testing.T, method, path string, body, result any) {
+	t.Helper()
+	if err := s.call(method, path, body, result); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// startBroker runs a further broker until the test ends.
+func (s *server) startBroker(t *testing.T, args ...string) *os.Process {
+	t.Helper()
+	cmd := goddard(append([]string{"broker", "--data", t.TempDir(), "--broker-listen", "127.0.0.1:0", "--http-listen", "", "-n", s.nameServer}, args...)...)
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		_ = cmd.Process.Kill()
+		_ = cmd.Wait()
+	})
+	return cmd.Process
+}
+
 // reasons are the errors of the consumer whose messages become dead letters.
 var reasons = []string{
 	"template order-shipped: variable customer.firstName is missing", "SMTP: 550 mailbox unavailable", "SMTP: 550 mailbox unavailable",

@@ -82,7 +82,7 @@ func TestScreenshots(t *testing.T) {
 		}
 		b.show(1360, 900, "light")
 		b.open(d.path)
-		b.press(fmt.Sprintf("[data-open=%q]", d.id), "")
+		b.dialog(fmt.Sprintf("[data-open=%q]", d.id), "")
 		name := "dialog-" + strings.Split(d.path, "/")[1] + "-" + d.id
 		b.screenshot(name, false)
 		b.show(390, 844, "dark")

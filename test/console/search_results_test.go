@@ -36,7 +36,7 @@ func TestOpenAndExportResults(t *testing.T) {
 		}
 		b.accessible()
 		b.screenshot("search-"+export, false)
-		b.find("#scan a[download]:not([hidden])", export)
+		b.find("#scan a[data-export]:not([hidden])", export)
 		b.until(`!!fetch(document.querySelector("[data-export]").href).then(r => r.text()).then(t => window.file = t)`)
 		b.until(`window.file.includes("'=long") && window.file.includes("<b>last</b>") && window.file.includes("张三")`)
 		b.follow("header [data-language]", "")

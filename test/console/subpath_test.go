@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"strings"
 	"testing"
 )
 
@@ -44,4 +45,19 @@ func TestBelowThePathOfAProxy(t *testing.T) {
 	b.find(".tail", "parcel 77")
 	b.follow(".tail a", ":")
 	b.find("pre", "parcel 77")
+}
+
+func TestOverTLS(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, nil)
+	s.url = strings.Replace(s.url, "http:", "https:", 1)
+	b := openBrowser(t, s)
+	b.login()
+	b.open("/topics")
+	b.dialog("button", "Create a topic")
+	b.set("name", "returns")
+	b.save()
+	b.find("h1", "returns")
+	b.open("/reference")
+	b.find("pre", s.url+"/api/v1/topics")
 }

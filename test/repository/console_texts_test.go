@@ -29,7 +29,7 @@ import (
 
 var (
 	templateText = regexp.MustCompile(`\(?\bt ("(?:[^"\\]|\\.)*")`)
-	codeText     = regexp.MustCompile(`(?:\b[Ss]ay|c\.Deleted|p\.T|NewChart|\bInvalid|\bMissing|\bRefused\(http\.[A-Za-z]+,|add\(api\.Level[A-Za-z]*,)\(?\s*("(?:[^"\\]|\\.)*")`)
+	codeText     = regexp.MustCompile(`(?:\b[Ss]ay|c\.Deleted|p(?:rinter)?\.T|NewChart|\bInvalid|\bMissing|\bRefused\(http\.[A-Za-z]+,|add\(api\.Level[A-Za-z]*,)\(?\s*("(?:[^"\\]|\\.)*")`)
 	verb         = regexp.MustCompile(`%[a-z%]`)
 )
 
@@ -117,7 +117,7 @@ func shownTexts(t *testing.T) []string {
 	texts = append(texts, string(config.Immediately), string(config.AfterRestart), string(config.AtStartOnly))
 	texts = append(texts, view.BeyondLimit, api.LogIn, api.LogOut, "viewer", "operator", "admin", "In", "Out", "Refused", "Median", "99 %", "no response", "stopped",
 		"The name or the password is wrong.", "Too many wrong passwords. Wait a moment, then try again.")
-	texts = append(texts, server.UnknownSession, server.UnsavedLogout, resend.SilentJob)
+	texts = append(texts, server.UnknownSession, server.LockedOut, server.UnsavedLogout, resend.SilentJob)
 	slices.Sort(texts)
 	return slices.Compact(texts)
 }

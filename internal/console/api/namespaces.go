@@ -63,6 +63,9 @@ func (c *Call) EnterNamespace(r *http.Request, o *Operation, in any) error {
 		return apierror.Invalid("a namespace has 1 to 64 letters, digits or characters of _ - |, and is no system name")
 	}
 	onlySelected := c.User.Namespace == "" && asked == ""
+	if onlySelected && o.Section() == "status" { // A selection must not hide the faults of the cluster.
+		return nil
+	}
 	creates := o.Method == http.MethodPost && (o.Path == "/topics" || o.Path == "/groups")
 	topics := accessadmin.TopicsIn(r.Context(), c.Admin, c.Target, name, c.Snap.Topics)
 	parameters := reflect.ValueOf(in).Elem()

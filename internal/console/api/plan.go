@@ -6,6 +6,7 @@ package api
 import (
 	"context"
 	"net/http"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -26,6 +27,26 @@ func (in Confirming) IsDryRun() bool { return in.DryRun }
 
 // Confirmable is implemented by the parameters that embed Confirming.
 type Confirmable interface{ IsDryRun() bool }
+
+func (in *Confirming) askForPlan() { in.DryRun = true }
+
+// PlansPrefix precedes the path of a change in a request for its plan. Unlike with the parameter dryRun, a server that
+// has no plans refuses such a request, instead of making the change.
+const PlansPrefix = "/plans"
+
+// Planning returns the operation that answers with the plan of o, or nil if o has no plan.
+func (o *Operation) Planning() *Operation {
+	type planned interface{ askForPlan() }
+	if !reflect.PointerTo(o.In).Implements(reflect.TypeFor[planned]()) {
+		return nil
+	}
+	planning := *o
+	planning.Run = func(ctx context.Context, c *Call, in any) (any, error) {
+		in.(planned).askForPlan()
+		return o.Run(ctx, c, in)
+	}
+	return &planning
+}
 
 // Forcing holds the parameters of a change that brokers refuse if it removes unread messages.
 type Forcing struct {

@@ -64,10 +64,3 @@ func Sort[T any](c *Call, rows []T, key string, o Ordering, columns ...Column[T]
 		}
 	}
 }
-
-// WarnPartlySorted adds a warning if the request has a sort key, but only some entries of the list were read.
-func (c *Call) WarnPartlySorted(key string, read int, complete bool) {
-	if key != "" && !complete {
-		c.Warnings = append(c.Warnings, c.Say("The list is too long to be read whole, so the order covers only %d entries.", read))
-	}
-}

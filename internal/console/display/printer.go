@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 )
 
 // Printer formats values for a person.
@@ -29,6 +31,16 @@ func (p *Printer) T(text string, args ...any) string {
 		return text
 	}
 	return fmt.Sprintf(text, args...)
+}
+
+// Sentence returns a translated text with a capital letter and a full stop.
+func (p *Printer) Sentence(text string) string {
+	first, size := utf8.DecodeRuneInString(text)
+	stop := "."
+	if p.Lang == "zh" {
+		stop = "。"
+	}
+	return string(unicode.ToUpper(first)) + strings.TrimSuffix(text[size:], stop) + stop
 }
 
 // Node translates the name of a broker process, as naming.NodeTitle returns it.
@@ -56,15 +68,7 @@ func (p *Printer) Clock(t time.Time) string {
 	case t.Year() == now.Year():
 		return t.Format("01-02 15:04:05")
 	}
-	return t.Format("2006-01-02 15:04")
-}
-
-// Field returns a time for an input element.
-func (p *Printer) Field(t time.Time) string {
-	if t.IsZero() {
-		return ""
-	}
-	return t.In(p.Zone).Format("2006-01-02 15:04")
+	return t.Format(time.DateTime)
 }
 
 // moment is a time that is suggested for an input element.
@@ -73,14 +77,15 @@ type moment struct{ Value, Label string }
 // Moments returns some times in the past.
 func (p *Printer) Moments() []moment {
 	year, month, day := p.Now.In(p.Zone).Date()
+	const layout = "2006-01-02 15:04"
 	list := []moment{}
 	for _, ago := range []time.Duration{15 * time.Minute, time.Hour, 6 * time.Hour} {
 		t := p.Now.Add(-ago)
-		list = append(list, moment{p.Field(t), p.Ago(t)})
+		list = append(list, moment{t.In(p.Zone).Format(layout), p.Ago(t)})
 	}
 	for i := range 2 {
 		t := time.Date(year, month, day-i, 0, 0, 0, 0, p.Zone)
-		list = append(list, moment{p.Field(t), t.Format("2006-01-02")})
+		list = append(list, moment{t.Format(layout), t.Format("2006-01-02")})
 	}
 	return list
 }

@@ -21,3 +21,13 @@ var Chinese = sync.OnceValue(func() map[string]string {
 	}
 	return texts
 })
+
+// Originals returns the English texts whose Chinese translations contain a text.
+func Originals(part string) (texts []string) {
+	for english, translated := range Chinese() {
+		if strings.Contains(translated, part) {
+			texts = append(texts, english)
+		}
+	}
+	return texts
+}

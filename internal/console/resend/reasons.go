@@ -35,3 +35,11 @@ func SortedPatterns(counts map[string]int64) []errorpattern.Group {
 	}
 	return groups.Sorted()[:min(len(groups), 10)]
 }
+
+// Uncounted returns how many of a number of messages have none of the patterns.
+func Uncounted(total int64, patterns []errorpattern.Group) int64 {
+	for _, p := range patterns {
+		total -= p.Count
+	}
+	return total
+}

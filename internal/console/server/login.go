@@ -30,6 +30,9 @@ func (s *Server) serveLogin(w http.ResponseWriter, r *http.Request, pages *view.
 		w.Header().Set("Retry-After", strconv.Itoa(int(math.Ceil(retry.Seconds()))))
 		pages.Login(w, r, http.StatusTooManyRequests, "Too many wrong passwords. Wait a moment, then try again.")
 		return
+	case u.Disabled:
+		pages.Login(w, r, http.StatusUnauthorized, LockedOut)
+		return
 	case !ok:
 		pages.Login(w, r, http.StatusUnauthorized, "The name or the password is wrong.")
 		return

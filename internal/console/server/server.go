@@ -52,6 +52,9 @@ func (s *Server) routes(table []*api.Operation) http.Handler {
 	mux := http.NewServeMux()
 	for _, o := range table {
 		mux.Handle(o.Method+" "+api.Prefix+o.Path, s.endpoint(o, pages))
+		if planning := o.Planning(); planning != nil {
+			mux.Handle(o.Method+" "+api.Prefix+api.PlansPrefix+o.Path, s.endpoint(planning, pages))
+		}
 		if o.Page != "" {
 			path := o.Path
 			if path == "/overview" {

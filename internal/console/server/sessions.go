@@ -26,6 +26,7 @@ const (
 	// These texts appear on the login page.
 	UnknownSession = "Your session has ended, or this server does not know it. " +
 		"If this happens right after a login, open one server directly, without the load balancer."
+	LockedOut     = "This user is locked out. Ask an administrator."
 	UnsavedLogout = "This browser is logged out. Other servers accept the session until the cluster can store the logout."
 )
 
@@ -191,9 +192,12 @@ func (s *Server) login(r *http.Request, name, password string) (u account.User, 
 	}
 	u, ok = s.Users.Verify(name, password)
 	entry := api.AuditEntry{Time: s.Now(), User: account.LoggedName(name), Address: addr.String(), Action: api.LogIn}
-	if ok {
+	switch {
+	case ok:
 		s.Guard.Succeeded(addr, name)
-	} else {
+	case u.Disabled:
+		entry.Error = "the user is locked out"
+	default:
 		entry.Error = "wrong name or password"
 	}
 	s.Record(entry)

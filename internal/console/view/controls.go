@@ -49,7 +49,7 @@ func (v pageData) Parameter(name string) string { return v.URL.Query().Get(name)
 func (v pageData) TimeParameter(name string) string {
 	text := v.Parameter(name)
 	if t, err := time.Parse(time.RFC3339, text); err == nil {
-		return t.In(v.printer.Zone).Format(time.DateTime)
+		return t.In(v.printer.Zone).Format(time.DateTime + ".999")
 	}
 	return text
 }

@@ -23,13 +23,13 @@ import (
 // functions returns the functions of the templates.
 func functions(p *display.Printer) template.FuncMap {
 	return template.FuncMap{
-		"t": p.T, "when": p.When, "since": func(t time.Time) string { return p.Span(p.Now.Sub(t)) }, "ago": p.Ago, "millis": func(t time.Time) string { return t.Format(".000") }, "clock": p.Clock, "field": p.Field, "exact": display.Exact, "moments": p.Moments, "code": code, "seconds": func(s float64) string { return p.Span(time.Duration(s * float64(time.Second))) },
+		"t": p.T, "when": p.When, "since": func(t time.Time) string { return p.Span(p.Now.Sub(t)) }, "ago": p.Ago, "millis": func(t time.Time) string { return t.Format(".000") }, "clock": p.Clock, "exact": display.Exact, "moments": p.Moments, "code": code, "seconds": func(s float64) string { return p.Span(time.Duration(s * float64(time.Second))) },
 		"chart": p.Figure, "spark": p.Spark, "bar": display.Bar, "icon": display.Icon, "num": func(n any) string { return display.Digits(whole(n)) }, "short": func(n any) string { return display.Short(float64(whole(n))) },
 		"rate": display.Rate, "bytes": func(n any) string { return textvalue.FormatBytes(whole(n)) },
 		"asset": AssetPath, "label": func(value string) string { return p.T(Labels[value]) }, "path": display.PathTo, "link": display.WithQuery, "add": func(a, b int) int { return a + b }, "whole": whole, "jobs": func(j *resend.JobState) []resend.JobState { return []resend.JobState{*j} }, "part": func(n, of any) float64 { return float64(whole(n)) / float64(max(whole(of), 1)) },
 		"describe": func(name string) string { return p.T(messageops.SystemProperties[name]) }, "numbers": func(n ...int64) []int64 { return n }, "risk": func(setting string) string { return risk(p, setting) }, "list": func(items ...string) []string { return items },
 		"percent": func(f float64) string { return strconv.FormatFloat(100*f, 'f', 0, 64) + " %" }, "decimal": func(f float64) string { return strconv.FormatFloat(f, 'f', 1, 64) },
-		"node": p.Node,
+		"node": p.Node, "sentence": p.Sentence, "uncounted": resend.Uncounted,
 		"join": func(items []string) string { return strings.Join(items, " ") }, "listed": func(items []string) string { return strings.Join(items, ", ") },
 	}
 }

@@ -5,6 +5,7 @@ package view
 
 import (
 	"bytes"
+	"cmp"
 	"html/template"
 	"maps"
 	"net/http"
@@ -62,8 +63,9 @@ type pageData struct {
 	Origin   string // scheme, host and the prefix of a proxy, as in the browser
 	Data     any
 
-	Freshness string // warning about old or incomplete data, or ""
-	Status    int    // of the response
+	Freshness string    // warning about old or incomplete data, or ""
+	Measured  time.Time // when the console has read the groups and their dead letters
+	Status    int       // of the response
 
 	headings map[string]api.Heading
 	printer  *display.Printer
@@ -97,6 +99,23 @@ func (v pageData) Is(names ...string) bool {
 // MessagesURL returns the address of the search for messages.
 func (v pageData) MessagesURL() *url.URL { return &url.URL{Path: "/messages"} }
 
+// Now returns the time at which the page was made.
+func (v pageData) Now() time.Time { return v.printer.Now }
+
+// Gap returns the text of an empty list if the page may lack entries, and otherwise "".
+func (v pageData) Gap() string {
+	switch {
+	case len(v.Absent) > 0:
+		return v.printer.T("Nothing was found at the brokers that respond.")
+	case len(v.Warnings) > 0 || v.Freshness != "":
+		return v.printer.T("Nothing was found, but the search was incomplete.")
+	}
+	return ""
+}
+
+// Nothing returns the text of an empty list. It is the given one only after a complete search.
+func (v pageData) Nothing(text string) string { return cmp.Or(v.Gap(), text) }
+
 // May reports whether the user has a role.
 func (v pageData) May(needs account.Role) bool { return v.User.Role.May(needs) }
 
@@ -114,6 +133,7 @@ func (p *Pages) Show(w http.ResponseWriter, r *http.Request, c *api.Call, page s
 		v.User, v.Cluster, v.Clusters, v.Warnings, v.Absent, print.Zone = c.User, c.Snap.Cluster, c.Clusters, c.Warnings, c.Absent, c.Zone
 		v.Confined, v.Namespace, v.Namespaces = c.User.Namespace, c.Selected, c.Selectable
 		v.Freshness = c.FreshnessNotice(page)
+		v.Measured = c.Snap.GroupsAt
 		v.headings = c.Headings
 	}
 	v.printer = print

@@ -58,6 +58,13 @@ func (r *resets) Add(cluster string, plan *groupadmin.OffsetPlan, place string) 
 	r.list = slices.Delete(r.list, 0, max(len(r.list)-keptResets, 0))
 }
 
+// Forget removes the resets of a deleted group, so that a new group with its name does not show them.
+func (r *resets) Forget(cluster, group string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.list = slices.DeleteFunc(r.list, func(x *Reset) bool { return x.Cluster == cluster && x.Group == group })
+}
+
 // Of returns the resets of a group, the newest first.
 func (r *resets) Of(cluster, group string) []*Reset {
 	r.mu.Lock()

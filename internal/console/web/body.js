@@ -2,7 +2,7 @@
 // Copyright The Goddard Authors
 
 // The body of a message: colours for JSON, and the tab that decodes protobuf.
-/* global here, offline, showTab */
+/* global callAPI, showTab */
 "use strict";
 
 const jsonTokens = /(?<name>"(?:[^"\\]|\\.)*"(?=:))|(?<string>"(?:[^"\\]|\\.)*")|(?<number>-?\d[\d.eE+-]*)|(?<literal>true|false|null)/gs;
@@ -52,14 +52,9 @@ function setUpProtobuf(form) {
   async function decode(chosen) {
     schema = chosen;
     show();
-    let result;
-    try {
-      const body = JSON.stringify({ descriptorSet: chosen.descriptorSet, type: chosen.type });
-      const response = await fetch(here(form.getAttribute("action")), { method: "POST", body, signal: AbortSignal.timeout(30000) });
-      result = await response.json();
-    } catch {
-      result = { error: offline() };
-    }
+    const body = JSON.stringify({ descriptorSet: chosen.descriptorSet, type: chosen.type });
+    const result = await callAPI("POST", form.getAttribute("action"), body, AbortSignal.timeout(30000))
+      .catch(error => ({ error: error.message }));
     if (schema !== chosen) return; // the user has made another choice meanwhile
     if (result.types) {
       schema.types = result.types;

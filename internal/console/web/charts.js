@@ -5,7 +5,7 @@
 //
 // The period is in the address of the page. To zoom is to change that address and to ask for the page again, because the
 // server has finer values for a shorter period. Times are in seconds since 1970.
-/* global all, clock, giveUpAfter, here, offline, own, pressed, refresh, replaceLiveParts, replacing, uPlot */
+/* global all, clock, giveUpAfter, here, own, pressed, readPage, refresh, replaceLiveParts, replacing, uPlot */
 "use strict";
 
 const lang = document.documentElement.lang;
@@ -220,17 +220,15 @@ async function showPeriod(period) {
   for (const name of ["range", "since", "until"]) {
     if (period[name]) url.searchParams.set(name, period[name]); else url.searchParams.delete(name);
   }
-  const fail = text => { Object.assign(document.querySelector("#period .error"), { textContent: text, hidden: false }); };
   try {
-    const response = await fetch(here(url), { signal: AbortSignal.timeout(giveUpAfter) });
-    const html = await response.text();
+    const page = await readPage(url);
     if (wanted !== url) return; // the user has chosen another period meanwhile
-    if (response.redirected) { location.href = url; return; } // to the login
-    if (!response.ok) { fail(new DOMParser().parseFromString(html, "text/html").getElementById("fault")?.textContent ?? offline()); return; }
     if (url.href !== location.href) history.pushState(null, "", url);
-    replaceLiveParts(html);
-  } catch {
-    fail(offline());
+    replaceLiveParts(page);
+  } catch (error) {
+    if (wanted !== url) return;
+    if (error.kind === "loggedOut") location.href = url;
+    else Object.assign(document.querySelector("#period .error"), { textContent: error.message, hidden: false });
   }
 }
 

@@ -3,28 +3,16 @@
 
 // This script fills the tables whose messages are fetched after the page has loaded: the results of a search, and the
 // newest messages of a topic. It also opens a row to show the whole body. It runs after app.js, and uses its functions.
-/* global all, clock, here, offline, own */
+/* global all, callAPI, fillFormat, here, own, say */
 "use strict";
 
-const storeTime = time => new Date(time).toLocaleString(document.documentElement.lang, {
-  year: "numeric", month: "2-digit", day: "2-digit", ...clock, second: "2-digit",
-});
-
-// fillFormat replaces each %s of a translated text by the next value.
-const fillFormat = (format, ...values) => format.replace(/%s/g, () => values.shift().toLocaleString());
-
-// fetchMessages returns the result of an API request. The text of a thrown error is meant for the user.
-async function fetchMessages(path, query, signal) {
-  let response, result;
-  try {
-    response = await fetch(here(own(`/api/v1${path}?${query}`)), { signal });
-    result = await response.json();
-  } catch (cause) {
-    throw new Error(offline(), { cause });
-  }
-  if (!response.ok) throw Object.assign(new Error(result.error), { status: response.status });
-  return result;
+// storeTime returns a time in the form of the server's pages, which the fields for times accept.
+function storeTime(time) {
+  const t = new Date(time), two = n => String(n).padStart(2, "0");
+  return `${t.getFullYear()}-${two(t.getMonth() + 1)}-${two(t.getDate())} ${[t.getHours(), t.getMinutes(), t.getSeconds()].map(two).join(":")}`;
 }
+
+const fetchMessages = (path, query, signal) => callAPI("GET", own(`/api/v1${path}`), query, signal);
 
 // wholeBody returns the body of a message as text, or as hexadecimal bytes. path is that of the message's page.
 async function wholeBody(path) {
@@ -33,7 +21,7 @@ async function wholeBody(path) {
   const text = m.json ?? m.text ?? m.textGbk;
   if (text && !m.cut) return text;
   const response = await fetch(here(own(`/api/v1${path}/body`))).catch(() => null);
-  if (!response?.ok) throw new Error(offline());
+  if (!response?.ok) throw new Error(say("offline"));
   const bytes = new Uint8Array(await response.arrayBuffer());
   if (text) return new TextDecoder(m.textGbk ? "gbk" : "utf-8").decode(bytes);
   return Array.from(bytes, b => b.toString(16).padStart(2, "0")).join(" ");
@@ -190,5 +178,5 @@ async function showNewest(card) {
 }
 for (const card of all("#newest")) {
   showNewest(card);
-  document.getElementById("send").addEventListener("close", () => showNewest(card));
+  document.addEventListener("changed", () => showNewest(card));
 }

@@ -17,8 +17,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/console/ops/groupops"
 	"github.com/goddard-mq/goddard/internal/console/ops/topicops"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
-	"github.com/goddard-mq/goddard/internal/transport/remoting"
-	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -36,10 +34,10 @@ func TestLiteGroup(t *testing.T) {
 	must(topicadmin.SetTopic(t.Context(), a, admin.Target{}, topic))
 	must(groupadmin.SetGroup(t.Context(), a, admin.Target{}, group))
 	for _, name := range []string{"quiet", "talkative", "talkative", "talkative"} {
-		must(a.Ask(t.Context(), r.cluster.Brokers[0].Addr, &remoting.Command{Code: protocol.SendMessageV2, Body: []byte("m"), Header: &protocol.SendRequest{
-			ProducerGroup: []byte("P"), Topic: []byte("chats"), DefaultTopic: []byte{}, Properties: message.AppendProperty(nil, message.PropLiteTopic, name),
-		}}))
+		r.must("POST", "/topics/chats/messages", map[string]any{"body": "m", "liteTopic": name}, nil)
 	}
+	r.shows("/topics/chats", `name="liteTopic"`)
+	r.shows("/topics/chats/lite?group=raeders", "There is no group raeders.")
 	lags := func(want int64) {
 		testrun.Eventually(t, fmt.Sprint("a lag of ", want), func() bool {
 			var p groupops.GroupPage
@@ -53,7 +51,7 @@ func TestLiteGroup(t *testing.T) {
 		t.Errorf("lite topics: %+v", list)
 	}
 	for path, want := range map[string]string{
-		"/topics/chats": "/topics/chats/lite", "/groups/readers": "/topics/chats/lite?group=readers", "/topics/chats/lite?prefix=q": "1 of 1,",
+		"/topics/chats": "/topics/chats/lite", "/groups/readers": "/topics/chats/lite?group=readers", "/topics/chats/lite?prefix=q": `<span class="total">1</span>`,
 		"/groups/readers/offsets?topic=chats&to=end": "Lite topics",
 	} {
 		if page := r.page(path); !strings.Contains(page, want) {

@@ -47,22 +47,33 @@ type grantInput struct {
 	From string `json:"from" doc:"client addresses or address ranges that the right applies to, separated by spaces; default: all addresses"`
 }
 
+// sourcesOf returns the addresses in a parameter.
+func sourcesOf(text string) (sources []string) {
+	for source := range strings.FieldsSeq(text) {
+		sources = append(sources, strings.TrimSuffix(source, ","))
+	}
+	return sources
+}
+
 func GrantRight(ctx context.Context, c *api.Call, in *grantInput) (*api.Done, error) {
 	e, err := in.entry()
 	if err != nil {
 		return nil, err
 	}
-	for source := range strings.FieldsSeq(in.From) {
-		e.Sources = append(e.Sources, strings.TrimSuffix(source, ","))
-	}
+	e.Sources = sourcesOf(in.From)
 	if err := cmp.Or(e.Resource.CheckName(), e.Check()); err != nil {
 		return nil, apierror.Invalid("%v", err)
 	}
 	return changeAccess(ctx, c, auth.Command{Op: auth.OpGrant, Name: in.Name, Entries: []auth.Entry{e}})
 }
 
-// RevokeRight removes actions from the entries with a resource and a decision, whichever addresses they have.
-func RevokeRight(ctx context.Context, c *api.Call, in *rightInput) (*api.Done, error) {
+type revokeInput struct {
+	rightInput
+	From string `json:"from" doc:"change only the right with exactly these addresses, separated by spaces; the word all selects the right for all addresses; default: all rights with the resource"`
+}
+
+// RevokeRight removes actions from the entries with a resource and a decision.
+func RevokeRight(ctx context.Context, c *api.Call, in *revokeInput) (*api.Done, error) {
 	e, err := in.entry()
 	if err != nil {
 		return nil, err
@@ -71,10 +82,20 @@ func RevokeRight(ctx context.Context, c *api.Call, in *rightInput) (*api.Done, e
 	if err != nil {
 		return nil, err
 	}
-	if !slices.ContainsFunc(u.Entries, e.Overlaps) {
+	if in.From != "all" {
+		e.Sources = sourcesOf(in.From)
+	}
+	selected := func(old auth.Entry) bool {
+		return e.Overlaps(old) && (in.From == "" || slices.Equal(old.Sources, e.Sources))
+	}
+	if !slices.ContainsFunc(u.Entries, selected) {
 		return nil, apierror.Missing("user %s has no entry %s", in.Name, e)
 	}
-	return changeAccess(ctx, c, auth.Command{Op: auth.OpRevoke, Name: in.Name, Entries: []auth.Entry{e}})
+	op := auth.OpRevoke // Servers of all releases know it.
+	if slices.ContainsFunc(u.Entries, func(old auth.Entry) bool { return e.Overlaps(old) && !selected(old) }) {
+		op = auth.OpRemove
+	}
+	return changeAccess(ctx, c, auth.Command{Op: op, Name: in.Name, Entries: []auth.Entry{e}})
 }
 
 type rightQuestion struct {

@@ -11,11 +11,13 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/goddard-mq/goddard/internal/access/audit"
 	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/apierror"
+	"github.com/goddard-mq/goddard/internal/console/display"
 )
 
 // auditSelection selects entries and servers.
@@ -64,10 +66,22 @@ func ReadAudit(ctx context.Context, c *api.Call, in *auditQuery) (page *AuditPag
 
 var errLongAudit = apierror.Invalid("at most %d entries of all servers can be read at once: choose a shorter time", audit.MaxLimit)
 
+// queryOf returns the query for a filter. The log has the English names of actions, so a Chinese text selects the actions
+// that the page shows with that text.
+func queryOf(c *api.Call, f audit.Filter, limit int) audit.Query {
+	q := audit.Query{Filter: f, Limit: limit}
+	if c.Lang == "zh" && strings.ContainsFunc(f.Text, func(r rune) bool { return unicode.Is(unicode.Han, r) }) {
+		if q.Actions = display.Originals(f.Text); len(q.Actions) > 0 {
+			q.Text = ""
+		}
+	}
+	return q
+}
+
 // ownAudit returns entries of this process.
 func ownAudit(c *api.Call, f audit.Filter, skip, limit int) (rows []AuditRow, more bool, err error) {
-	entries, more, err := c.Audit.Newest(f, skip, limit)
-	for _, e := range entries {
+	entries, more, err := c.Audit.Answer(queryOf(c, f, skip+limit))
+	for _, e := range entries[min(skip, len(entries)):] {
 		rows = append(rows, AuditRow{Entry: e})
 	}
 	return rows, more, err
@@ -78,9 +92,9 @@ func clusterAudit(ctx context.Context, c *api.Call, f audit.Filter, limit int) (
 	if rows, more, err = ownAudit(c, f, 0, limit); err != nil {
 		return nil, false, err
 	}
-	entries, older, err := accessadmin.AuditLog(ctx, c.Admin, c.Target, audit.Query{Filter: f, Limit: limit})
+	entries, older, err := accessadmin.AuditLog(ctx, c.Admin, c.Target, queryOf(c, f, limit))
 	if err != nil {
-		c.Warnings = append(c.Warnings, c.Say("Entries of some servers are missing: %v", err))
+		c.WarnMissingEntries(err)
 	}
 	identity := func(e *audit.Entry) string { return fmt.Sprintln(e.Time.UnixNano(), e.User, e.Via, e.Action, e.Object) }
 	received := map[string]bool{}

@@ -6,6 +6,7 @@ package clusterops
 import (
 	"context"
 
+	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/console/api"
 )
@@ -19,6 +20,15 @@ func ListBackups(ctx context.Context, c *api.Call, _ *api.None) (*backupsPage, e
 	archives, err := clusteradmin.BackupArchives(ctx, c.Admin, c.Target)
 	if err = c.Partial(err); err != nil {
 		return nil, err
+	}
+	var silent []string
+	for _, b := range brokerRows(c) {
+		if !b.Up {
+			silent = append(silent, b.Address)
+		}
+	}
+	if len(silent) > 0 {
+		c.Warnings = append(c.Warnings, c.Say("Data is missing here, because these brokers do not respond: %s.", admin.FirstOf(silent)))
 	}
 	return &backupsPage{archives}, nil
 }

@@ -159,7 +159,16 @@ type brokerQuery struct {
 	Broker string `json:"broker" doc:"address of the broker"`
 	Show   string `json:"show" enum:"changed|all" doc:"which settings to return; changed returns only those that differ from Goddard's defaults or from other brokers; default: changed"`
 	Text   string `json:"q" doc:"return only settings whose key or description contains all words of this text, ignoring case"`
+	Key    string `json:"key" doc:"return only the setting with this key, whatever show and q select"`
 	api.ChartQuery
+}
+
+// selects reports whether the result has a setting.
+func (q *brokerQuery) selects(row *SettingRow) bool {
+	if q.Key != "" {
+		return row.Key == q.Key
+	}
+	return (q.Show == "all" || row.Changed || len(row.Others) > 0) && naming.Contains(row.Key+" "+row.Effect, q.Text)
 }
 
 type BrokerPage struct {
@@ -208,7 +217,7 @@ type SettingRow struct {
 }
 
 // ownSettings are keys whose values are different at every broker. They are not compared with those of the others.
-var ownSettings = []string{"brokerName", "brokerId", "brokerIP1", "brokerIP2", "mappedHost", "mappedPort", "listenPort", "haListenPort", "bindAddress", "haBindAddress", "storePathRootDir", "brokerConfigPath", "startAcceptSendRequestTimeStamp", "storePathCommitLog"}
+var ownSettings = []string{"brokerName", "brokerId", "brokerRole", "brokerIP1", "brokerIP2", "mappedHost", "mappedPort", "listenPort", "haListenPort", "bindAddress", "haBindAddress", "storePathRootDir", "brokerConfigPath", "startAcceptSendRequestTimeStamp", "storePathCommitLog"}
 
 func node(c *api.Call, address string) (*clusteradmin.NodeInfo, error) {
 	for i := range c.Snap.Nodes {
@@ -220,13 +229,17 @@ func node(c *api.Call, address string) (*clusteradmin.NodeInfo, error) {
 }
 
 func ShowBroker(ctx context.Context, c *api.Call, in *brokerQuery) (*BrokerPage, error) {
-	n, err := node(c, in.Broker)
-	if err != nil {
-		return nil, err
-	}
 	in.Show = cmp.Or(in.Show, "changed")
 	part, err := in.Span()
 	if err != nil {
+		return nil, err
+	}
+	n, err := node(c, in.Broker)
+	if err != nil {
+		rows := brokerRows(c)
+		if i := slices.IndexFunc(rows, func(b brokerRow) bool { return b.Address == in.Broker }); i >= 0 && c.ForPage {
+			return &BrokerPage{brokerRow: rows[i], Query: *in, Range: part.Name}, nil // The page waits for the missing broker.
+		}
 		return nil, err
 	}
 	p := &BrokerPage{brokerRow: brokerRowOf(c, n), Query: *in, Range: part.Name, Settings: []SettingRow{}, State: []messageops.Property{}, Epochs: []epochRow{}}
@@ -267,7 +280,7 @@ func ShowBroker(ctx context.Context, c *api.Call, in *brokerQuery) (*BrokerPage,
 				row.Others[other.Server] = value
 			}
 		}
-		if (in.Show == "all" || row.Changed || len(row.Others) > 0) && naming.Contains(key+" "+row.Effect, in.Text) {
+		if in.selects(&row) {
 			p.Settings = append(p.Settings, row)
 		}
 	}
@@ -315,8 +328,19 @@ func ChangeSetting(ctx context.Context, c *api.Call, in *settingChange) (*api.Do
 	if err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(changes, func(ch clusteradmin.SettingsChange) bool { return ch.Restart }) {
-		return &api.DoneWarned{Done: api.Done{Message: c.Say("%s was changed. It takes effect after a restart of the broker.", in.Key)}, Warned: c.Warn(warnings)}, nil
+	return &api.DoneWarned{Done: api.Done{Message: outcomeText(c, in.Key, changes)}, Warned: c.Warn(warnings)}, nil
+}
+
+// outcomeText returns what the brokers have reported about the change of a setting.
+func outcomeText(c *api.Call, key string, changes []clusteradmin.SettingsChange) string {
+	text := c.Say("%s was changed.", key)
+	for _, ch := range changes {
+		if ch.Warning != "" {
+			return c.Say("%s was saved, but: %s.", key, ch.Warning)
+		}
+		if ch.Restart {
+			text = c.Say("%s was changed. It takes effect after a restart of the broker.", key)
+		}
 	}
-	return &api.DoneWarned{Done: api.Done{Message: c.Say("%s was changed.", in.Key)}, Warned: c.Warn(warnings)}, nil
+	return text
 }

@@ -47,7 +47,7 @@ func ListEvents(ctx context.Context, c *api.Call, in *eventsQuery) (*eventsPage,
 		return nil, err
 	}
 	if err = cmp.Or(err, diagnosis.Missing(t.Servers)); err != nil {
-		c.Warnings = append(c.Warnings, c.Say("Entries of some servers are missing: %v", err))
+		c.WarnMissingEntries(err)
 	}
 	t.Events = t.Events[min((in.Page-1)*api.PageSize, len(t.Events)):]
 	return &eventsPage{*in, events.Kinds, *t}, nil

@@ -49,6 +49,7 @@ const (
 	actionSet         = "update broker config"
 	actionUnset       = "unset broker config"
 	actionReload      = "reload settings"
+	actionPurge       = "purge topic"
 	actionTopic       = "update topic"
 	actionGroup       = "update group"
 	actionDefinitions = "apply definitions"
@@ -74,7 +75,7 @@ type MarkList struct {
 // Mark is something that has happened at a time.
 type Mark struct {
 	Time    time.Time `json:"time" doc:"time at which it happened"`
-	Kind    string    `json:"kind" enum:"election|server|reset|setting" doc:"what happened; server is a start, stop or failure"`
+	Kind    string    `json:"kind" enum:"election|server|reset|setting" doc:"what happened; server is a start, stop or failure, and reset also a purge"`
 	Text    string    `json:"text" doc:"description for people"`
 	User    string    `json:"user,omitempty" doc:"user who made the change; absent if unknown"`
 	Servers []string  `json:"servers,omitempty" doc:"addresses of the servers that recorded it; absent for a reset"`
@@ -115,7 +116,7 @@ func ListMarks(ctx context.Context, c *api.Call, in *marksQuery) (*MarkList, err
 	list := &MarkList{Marks: all[:min(len(all), maxMarks)]}
 	if err := errors.Join(elections.err, restarts.err, changes.err); err != nil {
 		list.Note = c.Say("Marks may be missing, because some servers have not sent theirs.")
-		c.Warnings = append(c.Warnings, c.Say("Entries of some servers are missing: %v", err))
+		c.WarnMissingEntries(err)
 	} else if len(all) > maxMarks || elections.more || restarts.more || changes.more {
 		list.Note = c.Say("Only the newest marks are shown. Choose a shorter period to see the others.")
 	}
@@ -166,7 +167,7 @@ func auditMarks(ctx context.Context, c *api.Call, in *marksQuery, since, until t
 	if !slices.ContainsFunc(c.Snap.Nodes, hasLog) {
 		return markSource{}
 	}
-	actions := []string{actionReset, actionClone, actionSet, actionUnset, actionReload, actionDefinitions}
+	actions := []string{actionReset, actionClone, actionPurge, actionSet, actionUnset, actionReload, actionDefinitions}
 	if in.Topic != "" {
 		actions = append(actions, actionTopic)
 	}
@@ -209,6 +210,11 @@ func marksOfEntry(c *api.Call, in *marksQuery, e *accessadmin.AuditEntry) (marks
 	case actionReset, actionClone:
 		if topic, group, _ := strings.Cut(e.Object, " "); group != "" && in.concerns(group, topic) {
 			marks = append(marks, Mark{Time: e.Time, Kind: markReset, Text: resetText(c, group, topic), User: user})
+		}
+	case actionPurge:
+		g := c.Snap.Groups[in.Group]
+		if in.concerns(in.Group, e.Object) && (in.Group == "" || (g != nil && slices.Contains(g.Topics, e.Object))) {
+			marks = append(marks, Mark{Time: e.Time, Kind: markReset, Text: c.Say("Topic %s was purged.", e.Object), User: user})
 		}
 	case actionTopic:
 		topics = []string{e.Object}

@@ -159,6 +159,9 @@ type SearchPage struct {
 	Groups  []string     `json:"groups" doc:"names of up to 15 matching consumer groups"`
 	Nodes   []admin.Node `json:"-"`
 	Brokers []string     `json:"brokers" doc:"addresses of the brokers whose name or address matches"`
+
+	AllTopics int `json:"matchingTopics" doc:"number of matching topics, including those that are not listed"`
+	AllGroups int `json:"matchingGroups" doc:"number of matching consumer groups, including those that are not listed"`
 }
 
 // OtherPage implements redirected: a text that is no name may be the key of a message.
@@ -185,15 +188,18 @@ func SearchNames(_ context.Context, c *api.Call, in *searchQuery) (*SearchPage, 
 		p.Topics = append(p.Topics, exact)
 	}
 	for _, topic := range c.Snap.Topics {
-		if c.Snap.KindOf(topic) == naming.KindNormal && topic != exact && naming.Contains(topic, in.Text) && len(p.Topics) < shownNames {
+		if c.Snap.KindOf(topic) == naming.KindNormal && topic != exact && naming.Contains(topic, in.Text) {
 			p.Topics = append(p.Topics, topic)
 		}
 	}
 	for _, group := range c.Snap.GroupNames() {
-		if naming.Contains(group, in.Text) && len(p.Groups) < shownNames {
+		if naming.Contains(group, in.Text) {
 			p.Groups = append(p.Groups, group)
 		}
 	}
+	p.AllTopics, p.AllGroups = len(p.Topics), len(p.Groups)
+	p.Topics = p.Topics[:min(p.AllTopics, shownNames)]
+	p.Groups = p.Groups[:min(p.AllGroups, shownNames)]
 	if c.User.Namespace != "" { // a confined user cannot open the page of a broker
 		return p, nil
 	}

@@ -27,11 +27,20 @@ type StatusPage struct {
 	Findings    []findings.Finding `json:"findings" doc:"what is wrong now, the worst first; empty if all is well"`
 	History     findings.History   `json:"history" doc:"findings with their beginnings and ends, the oldest first"`
 	Current     bool               `json:"historyIsCurrent" doc:"false if the server that keeps the history has not answered"`
+
+	Namespace string `json:"-"` // to which the findings are limited, or ""
+}
+
+// NewestFirst returns the history in the order of the page.
+func (p *StatusPage) NewestFirst() findings.History {
+	list := slices.Clone(p.History)
+	slices.Reverse(list)
+	return list
 }
 
 // Status asks the servers at once, as 'goddard status' does.
 func Status(ctx context.Context, c *api.Call, in *statusQuery) (*StatusPage, error) {
-	p := &StatusPage{From: in.From}
+	p := &StatusPage{From: in.From, Namespace: c.Namespace}
 	if p.From.IsZero() {
 		p.From = c.Now().Add(-12 * time.Hour)
 	}

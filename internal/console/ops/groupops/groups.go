@@ -228,6 +228,7 @@ func DeleteGroup(ctx context.Context, c *api.Call, in *groupRemoval) (*api.DoneW
 	if _, err := plan.Apply(ctx); err != nil {
 		return nil, err
 	}
+	c.Watcher.Resets.Forget(c.Snap.Cluster, in.Group)
 	text := c.Deleted("Group %s was deleted.", in.Group, !protocol.IsPredefinedGroup(in.Group))
 	return &api.DoneWarned{Done: api.Done{Message: text, Location: "/groups"}, Warned: c.Translate(plan).Costs()}, nil
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/console/api"
@@ -51,6 +52,8 @@ type MessagePage struct {
 	Groups     []trackRow `json:"groups" doc:"state of the message in each consumer group of the topic"`
 	Events     []Event    `json:"events" doc:"what has happened to the message, the oldest event first, and then its present state"`
 	Traced     bool       `json:"traced" doc:"true if clients have reported trace events for the message"`
+
+	Resent time.Time `json:"resent,omitzero" doc:"time at which this dead letter was resent; absent for other messages, and if it has not been resent"`
 }
 
 // waiting describes what happened to a message that was stored to be delivered later.
@@ -95,6 +98,10 @@ func describe(ctx context.Context, c *api.Call, m *messageadmin.Stored) *Message
 	}
 	if naming.KindOf(string(m.Topic)) == naming.KindDead {
 		p.DeadOf = naming.GroupOf(string(m.Topic))
+		if letters, err := groupadmin.ReadDeadLetters(ctx, c.Admin, c.Target, p.DeadOf); err == nil {
+			_ = c.Jobs.Load(ctx, c.Admin, p.DeadOf, letters.Spans) // The page shows what is known.
+		}
+		p.Resent = c.Jobs.ResentAt(p.DeadOf, m.Place())
 	}
 	p.setBody(m)
 	message.EachProperty(m.Properties, func(name, value []byte) bool {

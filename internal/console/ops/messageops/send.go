@@ -7,6 +7,7 @@ import (
 	"context"
 	"encoding/base64"
 	"errors"
+	"maps"
 	"math"
 	"strconv"
 	"strings"
@@ -16,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/apierror"
 	"github.com/goddard-mq/goddard/internal/console/naming"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 type sendInput struct {
@@ -28,6 +30,7 @@ type sendInput struct {
 	Properties  map[string]string `json:"properties" secret:"true" doc:"your own properties of the message, by name"`
 	Delay       int64             `json:"delaySeconds" doc:"delay before the message is delivered, in seconds; ignored if deliverAt is given; default: no delay"`
 	DeliverAt   time.Time         `json:"deliverAt" time:"ahead" doc:"time at which the message is delivered; a duration such as 10m counts forward from now; default: no delay"`
+	LiteTopic   string            `json:"liteTopic" doc:"lite topic of the message, in a topic of the type LITE; default: none, so that no lite consumer gets it"`
 	Tombstone   bool              `json:"tombstone" doc:"true sends a message that deletes its keys from a compacted topic; it must have keys and no body; default: false"`
 }
 
@@ -44,6 +47,10 @@ func SendMessage(ctx context.Context, c *api.Call, in *sendInput) (*SentMessage,
 	m := &client.Message{
 		Topic: in.Topic, Body: []byte(in.Body), Tag: in.Tag, Keys: strings.Fields(in.Keys), ShardingKey: in.ShardingKey, Properties: in.Properties,
 		Tombstone: in.Tombstone,
+	}
+	if in.LiteTopic != "" {
+		m.Properties = map[string]string{message.PropLiteTopic: in.LiteTopic}
+		maps.Copy(m.Properties, in.Properties)
 	}
 	if in.Base64 != "" {
 		body, err := base64.StdEncoding.DecodeString(in.Base64)

@@ -29,7 +29,7 @@ type tailQuery struct {
 
 // Tail is a stream of new messages as server-sent events, for the live view of a topic.
 //
-// Other pages use no streams. They poll for new content while they are visible, normally every 10 seconds (web/app.js).
+// Other pages use no streams. They poll for new content while they are visible, normally every 10 seconds (web/live.js).
 // A stream keeps a connection open, and browsers allow only six connections per server. If every page had a stream, a
 // few open tabs would use them all.
 type Tail struct {

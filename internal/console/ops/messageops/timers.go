@@ -34,14 +34,29 @@ type TimerList struct {
 	Topics []topicCount `json:"topics" doc:"number of waiting timed messages in each topic, regardless of the filters"`
 	Timers []timerRow   `json:"timers" doc:"timed messages that match the filters, the earliest delivery first; at most 500"`
 	Total  int64        `json:"total" doc:"number of all waiting timed messages, regardless of the filters"`
+
+	Matching int64     `json:"matching,omitempty" doc:"number of timed messages that match the filters; absent if 0, or if more than 500 match a time"`
+	Later    time.Time `json:"later,omitzero" doc:"value to send as the parameter since to get the next page; absent if there is none"`
+
 	// RocketMQ's brokers have no request for this list.
 	Unknown bool `json:"unknown" doc:"true if the brokers cannot list timed messages; you can still cancel a message with its handle"`
+}
+
+// Choices returns the topics that the page offers. The selected one stays after its last message has gone.
+func (l *TimerList) Choices() []topicCount {
+	if l.Query.Topic == "" || slices.ContainsFunc(l.Topics, func(t topicCount) bool { return t.Topic == l.Query.Topic }) {
+		return l.Topics
+	}
+	return append([]topicCount{{Topic: l.Query.Topic}}, l.Topics...)
 }
 
 type topicCount struct {
 	Topic string `json:"topic" doc:"name of the topic"`
 	Count int64  `json:"count" doc:"number of timed messages that wait for delivery to the topic"`
 }
+
+// Deleted reports whether the count is the sum for topics that no longer exist. Brokers give it a name that no topic can have.
+func (t topicCount) Deleted() bool { return t.Count > 0 && protocol.CheckTopic(t.Topic) != nil }
 
 type timerRow struct {
 	ID     string    `json:"id" doc:"message id"`
@@ -70,7 +85,7 @@ func timer(ctx context.Context, c *api.Call, h protocol.RecallHandle) (*messagea
 	return nil, cmp.Or(err, messageadmin.ErrNoTimer)
 }
 
-// maxTimers is the number of timed messages and of transactions in a list.
+// maxTimers is the number of timed messages in a list.
 const maxTimers = 500
 
 func ListTimers(ctx context.Context, c *api.Call, in *timerQuery) (*TimerList, error) {
@@ -87,7 +102,8 @@ func ListTimers(ctx context.Context, c *api.Call, in *timerQuery) (*TimerList, e
 		list.Topics = append(list.Topics, topicCount{topic, counts[topic]})
 		list.Total += counts[topic]
 	}
-	timers, err := messageadmin.Timers(ctx, c.Admin, c.Target, messageadmin.TimerQuery{Namespace: c.Namespace, Topic: in.Topic, From: in.Since, Until: in.Until, Max: maxTimers})
+	query := messageadmin.TimerQuery{Namespace: c.Namespace, Topic: in.Topic, From: in.Since, Until: in.Until, Max: maxTimers + 1}
+	timers, err := messageadmin.Timers(ctx, c.Admin, c.Target, query)
 	if err = c.Partial(err); err != nil {
 		return nil, err
 	}
@@ -100,7 +116,17 @@ func ListTimers(ctx context.Context, c *api.Call, in *timerQuery) (*TimerList, e
 		api.LowestFirst("keys", func(t timerRow) string { return t.Keys }),
 		api.HighestFirst("stored", func(t timerRow) int64 { return t.Stored.UnixMilli() }),
 	)
-	c.WarnPartlySorted(in.Sort, len(list.Timers), len(timers) < maxTimers)
+	if len(timers) <= maxTimers {
+		list.Matching = int64(len(timers))
+		return list, nil
+	}
+	c.WarnCut(c.Say("The list has only the next %d messages.", maxTimers), in.Sort)
+	if next := timers[maxTimers].DeliverAt; next > timers[0].DeliverAt { // Otherwise the next page would be this one.
+		list.Later = time.UnixMilli(next)
+	}
+	if in.Since.IsZero() && in.Until.IsZero() {
+		list.Matching = cmp.Or(counts[in.Topic], list.Total)
+	}
 	return list, nil
 }
 

@@ -19,12 +19,14 @@ type transactionsQuery struct {
 	Topic string `json:"topic" doc:"return only transactions of this topic; default: all topics"`
 	Group string `json:"group" doc:"return only transactions of this producer group; default: all producer groups"`
 	Sort  string `json:"sort" enum:"began|topic|group|checks|checked" doc:"column by which the list is sorted; default: the oldest first"`
+	Page  int    `json:"page" doc:"number of the page to return, starting at 1; a page has 500 entries; default: 1"`
 	api.Ordering
 }
 
 type TransactionList struct {
+	api.PageInfo
 	Query        transactionsQuery `json:"-"`
-	Transactions []transactionRow  `json:"transactions" doc:"pending transactions that match the filters, the oldest first; at most 500"`
+	Transactions []transactionRow  `json:"transactions" doc:"pending transactions that match the filters, the oldest first"`
 	GivenUp      int64             `json:"givenUp" doc:"number of messages whose transaction the brokers gave up without a commit or rollback; these messages are in the topic TRANS_CHECK_MAX_TIME_TOPIC"`
 	Resent       int64             `json:"givenUpResent" doc:"number of given-up messages that have been resent"`
 }
@@ -42,21 +44,28 @@ type transactionRow struct {
 	Checked time.Time `json:"lastCheck,omitzero" doc:"time at which the broker last asked a producer; absent if the broker has not asked yet"`
 	Answer  string    `json:"lastAnswer,omitempty" doc:"the text unknown if a producer has answered without a decision; absent if no producer has answered"`
 	Broker  string    `json:"broker" doc:"name of the broker"`
+
+	source *messageadmin.Transaction
 }
 
 func transactionRowOf(t *messageadmin.Transaction) transactionRow {
 	row := transactionRow{ID: t.ID, Topic: t.Topic, Group: t.Group, Began: time.UnixMilli(t.StoreTimestamp), Checks: t.Checks, Answer: t.LastAnswer, Broker: t.Broker.Name}
+	row.source = t
 	if t.LastCheck > 0 {
 		row.Checked = time.UnixMilli(t.LastCheck)
 	}
 	return row
 }
 
-// keysTime limits how long a list waits for the keys of messages. Brokers do not list them.
-const keysTime = time.Second
+const (
+	maxTransactions     = 5000 // in a list, on all its pages
+	transactionPageSize = 500
+	keysTime            = time.Second // limits how long a list waits for the keys of messages, which brokers do not list
+)
 
 func ListTransactions(ctx context.Context, c *api.Call, in *transactionsQuery) (*TransactionList, error) {
-	found, err := messageadmin.Transactions(ctx, c.Admin, c.Target, messageadmin.TransactionQuery{Namespace: c.Namespace, Topic: in.Topic, Group: in.Group, Max: maxTimers})
+	query := messageadmin.TransactionQuery{Namespace: c.Namespace, Topic: in.Topic, Group: in.Group, Max: maxTransactions + 1}
+	found, err := messageadmin.Transactions(ctx, c.Admin, c.Target, query)
 	if err = c.Partial(err); err != nil {
 		return nil, err
 	}
@@ -70,19 +79,13 @@ func ListTransactions(ctx context.Context, c *api.Call, in *transactionsQuery) (
 	}
 	_ = c.Jobs.Load(ctx, c.Admin, protocol.TopicTransCheckMax, given) // the page shows what is known
 	list.Resent = c.Jobs.CountResent(protocol.TopicTransCheckMax, given)
-	for i := range found[:min(len(found), maxTimers)] {
+	if len(found) > maxTransactions {
+		found = found[:maxTransactions]
+		c.WarnCut(c.Say("The list has only the oldest %d transactions.", maxTransactions), in.Sort)
+	}
+	for i := range found {
 		list.Transactions = append(list.Transactions, transactionRowOf(&found[i]))
 	}
-	ctx, cancel := context.WithTimeout(ctx, keysTime)
-	defer cancel()
-	parallel.For(api.MaxParallel, len(list.Transactions), func(i int) {
-		if ctx.Err() != nil {
-			return
-		}
-		if half, err := messageadmin.HalfMessage(ctx, c.Admin, &found[i]); err == nil {
-			list.Transactions[i].Keys = half.Keys()
-		}
-	})
 	api.Sort(c, list.Transactions, in.Sort, in.Ordering,
 		api.HighestFirst("began", func(t transactionRow) int64 { return t.Began.UnixMilli() }),
 		api.LowestFirst("topic", func(t transactionRow) string { return t.Topic }),
@@ -90,7 +93,17 @@ func ListTransactions(ctx context.Context, c *api.Call, in *transactionsQuery) (
 		api.HighestFirst("checks", func(t transactionRow) int32 { return t.Checks }),
 		api.HighestFirst("checked", func(t transactionRow) int64 { return t.Checked.UnixMilli() }),
 	)
-	c.WarnPartlySorted(in.Sort, len(list.Transactions), len(found) < maxTimers)
+	list.Transactions, list.PageInfo = api.PageOfSize(list.Transactions, in.Page, transactionPageSize)
+	ctx, cancel := context.WithTimeout(ctx, keysTime)
+	defer cancel()
+	parallel.For(api.MaxParallel, len(list.Transactions), func(i int) {
+		if ctx.Err() != nil {
+			return
+		}
+		if half, err := messageadmin.HalfMessage(ctx, c.Admin, list.Transactions[i].source); err == nil {
+			list.Transactions[i].Keys = half.Keys()
+		}
+	})
 	return list, nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -40,6 +41,10 @@ const maxLiteRows = 200
 
 func ListLiteTopics(ctx context.Context, c *api.Call, in *liteQuery) (*LitePage, error) {
 	topics, total, err := groupadmin.LiteTopics(ctx, c.Admin, c.Target, protocol.ListLiteTopicsHeader{Topic: in.Topic, Group: in.Group, Prefix: in.Prefix, Max: maxLiteRows})
+	if admin.IsCode(err, protocol.SubscriptionGroupNotExist) {
+		c.Warnings = append(c.Warnings, c.Say("There is no group %s.", in.Group))
+		return nil, &api.ShownError{Err: err, Result: &LitePage{Query: *in}}
+	}
 	if err = c.Partial(err); err != nil {
 		return nil, err
 	}
@@ -59,6 +64,8 @@ func ListLiteTopics(ctx context.Context, c *api.Call, in *liteQuery) (*LitePage,
 		api.HighestFirst("subscribers", func(t liteRow) int32 { return t.Subscribers }),
 		api.HighestFirst("last", func(t liteRow) int64 { return t.Last.UnixMilli() }),
 	)
-	c.WarnPartlySorted(in.Sort, len(p.Topics), int64(len(p.Topics)) >= total)
+	if int64(len(p.Topics)) < total {
+		c.WarnCut(c.Say("The list has %d of %d lite topics: those with the most unread messages.", len(p.Topics), total), in.Sort)
+	}
 	return p, nil
 }
