@@ -65,6 +65,9 @@ func TestDialogShowsWhatAnotherUserHasChanged(t *testing.T) {
 	b.dialog("[data-open=settings]", "")
 	b.holds("enabled", "true")
 	b.holds("retries", "3")
+	b.set("retries", "4")
+	b.save()
+	b.find("#toast", "maxReconsumeTimes") // This warning is no part of the plan.
 
 	b.open("/topics/orders")
 	s.must(t, "PUT", "/topics/orders", object{"permission": 4}, nil)

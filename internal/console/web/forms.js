@@ -243,7 +243,8 @@ async function showResult(form, fields, result, plan) {
       form.closest("dialog").close();
       await showKey(result);
     }
-    const warnings = plan ? [] : (result.warnings ?? []).map(warning => sentence(warning.text));
+    const read = linesOf(plan).map(line => line.text);
+    const warnings = (result.warnings ?? []).map(warning => sentence(warning.text)).filter(text => !read.includes(text));
     store.set("notice", [result.message, ...warnings].join(" "));
     if (result.location) location.href = own(result.location); else location.reload();
   }
