@@ -116,11 +116,11 @@ func TestMessagesOfABurstKeepTheirOwnContent(t *testing.T) {
 	})
 }
 
-// A send with retries leaves time for them, and one without does not.
-func TestMessagesOfABurstKeepTheirOwnTimeLimits(t *testing.T) {
+// An unanswered merged request leaves time for the retries of its messages.
+func TestMessagesOfABurstLeaveTimeForRetries(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		s := newScripted(t, "a", "b")
-		p := mergingProducer(t, s, SendTimeout(10*time.Second), TryTimeout(time.Second), SendRetries(0))
+		p := mergingProducer(t, s, SendTimeout(10*time.Second), TryTimeout(time.Second))
 		s.all(protocol.SendMessages, silence)
 		var wait sync.WaitGroup
 		Burst(t, p, func() {
@@ -133,7 +133,7 @@ func TestMessagesOfABurstKeepTheirOwnTimeLimits(t *testing.T) {
 				}
 			}
 			for range 2 {
-				p.SendAsync(t.Context(), hello(), expect(10*time.Second, CodeTimeout))
+				p.SendAsync(t.Context(), hello(), expect(time.Second, nil))
 			}
 			for range 2 {
 				wait.Go(func() { expect(time.Second, nil)(p.Send(t.Context(), hello())) })

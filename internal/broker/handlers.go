@@ -51,7 +51,7 @@ func (b *Broker) resendHandler() *admin.ResendHandler {
 }
 
 func (b *Broker) newHandlers(d *Deps) *handlers {
-	send := &clients.SendHandler{Gate: b.gate, Sender: b.sender, Connections: b.connections, Format: b.format, Topics: b.topics}
+	send := &clients.SendHandler{Gate: b.gate, Sender: b.sender, Connections: b.connections, Topics: b.topics}
 	return &handlers{
 		send: send,
 		back: &clients.SendBackHandler{Sender: b.sender},

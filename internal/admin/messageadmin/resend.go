@@ -225,7 +225,7 @@ var ErrNoOrigin = errors.New("its original topic is unknown")
 // ErrNotWritable is returned if the original topic cannot be written.
 var ErrNotWritable = errors.New("the topic has no writable queue")
 
-// ErrOrdered is returned if a group has ordered members, and its broker is a Java broker or an earlier release. Those
+// ErrOrdered is returned if a group has ordered members, and its broker is a Java broker. Those
 // turn all messages to the retry topic of such a group into dead letters.
 var ErrOrdered = errors.New("the broker turned the copy into a dead letter again, because members of the group consume in order: " +
 	"use --to-topic, or stop the members and wait a minute")

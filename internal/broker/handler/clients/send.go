@@ -31,7 +31,6 @@ import (
 
 // SendHandler serves sends of new messages.
 type SendHandler struct {
-	Format      any // unused
 	Gate        router.Gate
 	Sender      *produce.Sender
 	Connections *Connections
