@@ -77,6 +77,8 @@ type Usage struct {
 	Total     int64
 	Free      int64 // the unused space
 	Available int64 // the unused space that users other than root can allocate
+	// Device tells file systems apart. Their sizes cannot, because two may be equal, and one may vary.
+	Device uint64
 }
 
 // Usable returns the sum of the used and the available space. Like df, it leaves out the space that is reserved for

@@ -32,7 +32,13 @@ func measureUsage(path string) (Usage, error) {
 	if err := retry(func() error { return unix.Statfs(path, &st) }); err != nil {
 		return Usage{}, &fs.PathError{Op: "statfs", Path: path, Err: err}
 	}
-	return usageOf(&st), nil
+	var file unix.Stat_t
+	if err := retry(func() error { return unix.Stat(path, &file) }); err != nil {
+		return Usage{}, &fs.PathError{Op: "stat", Path: path, Err: err}
+	}
+	u := usageOf(&st)
+	u.Device = uint64(file.Dev)
+	return u, nil
 }
 
 func usageOf(st *unix.Statfs_t) Usage {

@@ -25,5 +25,5 @@ func (osFS) Usage(path string) (Usage, error) {
 	}
 	const total = 1 << 40
 	free := total - total*percent/100
-	return Usage{Total: total, Free: free, Available: free}, nil
+	return Usage{Total: total, Free: free, Available: free, Device: measured.Device}, nil
 }
