@@ -50,8 +50,9 @@ func (b *Broker) openLedger(_ context.Context, d *Deps) error {
 		Name: "lost messages",
 		Expired: func(removals []store.Removal, why store.Cause) {
 			// Where messages move, package retain knows which of them were wanted, and records these itself.
-			if cause, early := lost.Cause(why); early && b.state.Leads() && !b.tier.Segments.Moving() {
-				b.lost.RemovedFromLog(cause, removals, &b.cfg.Load().Store.Retention)
+			cfg := &b.cfg.Load().Store.Retention
+			if cause, early := lost.Cause(why); early && b.state.Leads() && !b.tier.Segments.MayMove(cfg.HoldUnread) {
+				b.lost.RemovedFromLog(cause, removals, cfg)
 			}
 		},
 		Cleaned: b.lost.Save,
@@ -205,8 +206,7 @@ func (b *Broker) openSegments(_ context.Context, d *Deps) (err error) {
 			return 0
 		},
 		TopicSince:      b.state.Since,
-		Wanted:          b.holds.Wanted,
-		WantedIn:        b.holds.WantedIn,
+		Holds:           b.holds,
 		Others:          b.otherBrokers,
 		MasterBegin:     b.masterBegin,
 		MustKeepCopying: func() bool { return b.mirrors() || !cfg.Replication.Controller },

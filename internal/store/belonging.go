@@ -36,7 +36,7 @@ func CheckRoot(fsys vfs.FS, cfg *Config) error {
 			return nil
 		}
 	}
-	for _, dir := range append(cfg.logDirs(), cfg.oldLogDirs()...) {
+	for _, dir := range append(cfg.LogDirs(), cfg.oldLogDirs()...) {
 		if HasRecords(fsys, dir) {
 			return fmt.Errorf("%w: %s has messages, but %s has no topics, consume queues or checkpoint. "+
 				"Correct storePathRootDir or storePathCommitLog, or mount the missing disk. If the other files are lost, "+
@@ -85,7 +85,7 @@ func (s *Store) checkBelonging(last lastRun) error {
 	cfg := s.config()
 	return fmt.Errorf("%w: the checkpoint in %s was written for other messages than those in %v. "+
 		"Correct storePathRootDir or storePathCommitLog. If both are right, remove the checkpoint and the directories "+
-		"consumequeue, packedqueue, batchconsumequeue and index, which are then rebuilt", ErrOtherLog, cfg.Root, cfg.logDirs())
+		"consumequeue, packedqueue, batchconsumequeue and index, which are then rebuilt", ErrOtherLog, cfg.Root, cfg.LogDirs())
 }
 
 // contradicts reports whether the log has none of the records that the checkpoint names, and another record in the place of one.

@@ -169,7 +169,7 @@ func (c *Config) Validate() error {
 	wrong(c.Root == "", fault.Of("storePathRootDir"), "storePathRootDir is empty")
 	wrong(c.Flush != SyncFlush && c.Flush != AsyncFlush, fault.Of("flushDiskType"),
 		"flushDiskType is %q, it must be %s or %s", c.Flush, SyncFlush, AsyncFlush)
-	wrong(len(c.logDirs()) == 0, fault.Of("readOnlyCommitLogStorePaths", "storePathCommitLog"),
+	wrong(len(c.LogDirs()) == 0, fault.Of("readOnlyCommitLogStorePaths", "storePathCommitLog"),
 		"readOnlyCommitLogStorePaths contains all directories of storePathCommitLog: no log file could be created")
 	wrong(c.LogFileBytes < 4096, fault.Of("mappedFileSizeCommitLog"),
 		"mappedFileSizeCommitLog is %d, the minimum is 4096 bytes", c.LogFileBytes)
@@ -186,14 +186,30 @@ func (c *Config) Validate() error {
 	return errors.Join(append(errs, c.Retention.Validate())...)
 }
 
-// logDirs returns the directories in which log files are created.
-func (c *Config) logDirs() []string {
+// LogDirs returns the directories in which log files are created.
+func (c *Config) LogDirs() []string {
 	dirs := splitDirs(c.CommitLogDir)
 	if len(dirs) == 0 {
 		dirs = []string{filepath.Join(c.Root, "commitlog")}
 	}
 	old := c.oldLogDirs()
 	return slices.DeleteFunc(dirs, func(dir string) bool { return slices.Contains(old, dir) })
+}
+
+// SegmentDirs returns the directories that can have segments.
+func (c *Config) SegmentDirs() []string {
+	return SegmentDirs(c.Root, append(c.LogDirs(), c.oldLogDirs()...))
+}
+
+// SegmentDirs returns the directories that can have the segments of a store with some directories of the log.
+func SegmentDirs(root string, logDirs []string) []string {
+	dirs := []string{filepath.Join(root, SegmentsDir)}
+	for _, dir := range logDirs {
+		if dir = filepath.Join(dir, SegmentsDir); !slices.Contains(dirs, dir) {
+			dirs = append(dirs, dir)
+		}
+	}
+	return dirs
 }
 
 // oldLogDirs returns the directories that have log files but get no new ones.

@@ -21,7 +21,7 @@ const fileShare = 20
 // removes the newest file of the log or of the key index. If those alone can fill the disk, sends stop for good. The
 // error names values that fit.
 func (c *Config) CheckDiskSize(fsys vfs.FS, stores int) error {
-	disk, err := fsys.Usage(c.logDirs()[0])
+	disk, err := fsys.Usage(c.LogDirs()[0])
 	if err != nil || disk.Usable() <= 0 { // Retention reports a disk that cannot be measured.
 		return nil
 	}

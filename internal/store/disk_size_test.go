@@ -39,7 +39,7 @@ func TestDiskThatIsTooSmallForTheNewestFiles(t *testing.T) {
 			row.change(&cfg)
 		}
 		disk := faultfs.NewDisk()
-		if err := disk.MkdirAll(cfg.logDirs()[0]); err != nil {
+		if err := disk.MkdirAll(cfg.LogDirs()[0]); err != nil {
 			t.Fatal(err)
 		}
 		disk.SetCapacity(row.diskBytes)

@@ -39,6 +39,11 @@ func (l *Local) Entries(topic string, queueID int32, from int64, count int) []Qu
 	return l.entryReader.entries(topic, queueID, from, count, true)
 }
 
+// UncheckedEntries is like Entries, but reads no record to check or repair an entry.
+func (l *Local) UncheckedEntries(topic string, queueID int32, from int64, count int) []QueueEntry {
+	return l.entryReader.entries(topic, queueID, from, count, false)
+}
+
 // OffsetByTime is like OffsetByTime of the Store, but searches only the local log.
 func (l *Local) OffsetByTime(topic string, queueID int32, ms int64, upper bool) int64 {
 	q := l.queues.get(topic, queueID)

@@ -65,7 +65,7 @@ func (m *missingFiles) replaceAtStart(cfg *Config, hasPeers bool) error {
 	if !hasPeers || len(m.log.Gaps()) == 0 {
 		return nil
 	}
-	for _, dir := range append(cfg.logDirs(), cfg.oldLogDirs()...) {
+	for _, dir := range append(cfg.LogDirs(), cfg.oldLogDirs()...) {
 		if !HasRecords(m.fs, dir) {
 			return nil
 		}

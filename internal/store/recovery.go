@@ -237,7 +237,7 @@ func (r *recovery) checkFiles(index *queueIndex) error {
 			}
 			if len(names) > 0 {
 				return fmt.Errorf("commit log %v is empty, but there are %d consume queues in %s: is a disk missing? To start with an empty store, remove packedqueue, consumequeue, batchconsumequeue and index",
-					r.cfg.logDirs(), len(names), set.Dir())
+					r.cfg.LogDirs(), len(names), set.Dir())
 			}
 		}
 		r.mark = Mark{}

@@ -24,7 +24,7 @@ func (s *Store) newCleaner() *retention.Cleaner {
 		Config: func() *RetentionConfig { return &s.config().Retention },
 		Logger: s.deps.Logger, FS: s.deps.FS, Clock: s.deps.Clock,
 		Root:    s.config().Root,
-		LogDirs: func() []string { return s.config().logDirs() }, StatePath: s.config().retentionPath(),
+		LogDirs: func() []string { return s.config().LogDirs() }, StatePath: s.config().retentionPath(),
 		Refuse: s.refusal.setDiskFull, Tier: s.deps.Tier, Hold: s.deps.Hold, Segments: s.deps.Segments,
 		TopicRetention: s.deps.Topics.TopicRetention, Undelivered: s.deps.State.Needs, MayRemoveEarly: s.deps.Group.MayRemoveEarly,
 		Free: s.deps.State.Free, Removed: s.deps.State.Expired, Cleaned: s.deps.State.Cleaned,

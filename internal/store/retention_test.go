@@ -342,7 +342,7 @@ type divided struct {
 
 func (d *divided) Usage(path string) (vfs.Usage, error) {
 	if strings.Contains(path, "commitlog") {
-		return vfs.Usage{Total: 1 << 30, Free: 9 << 30 / 10, Available: 9 << 30 / 10}, nil
+		return vfs.Usage{Total: 1 << 30, Free: 9 << 30 / 10, Available: 9 << 30 / 10, Device: 1}, nil
 	}
 	return d.other(), nil
 }

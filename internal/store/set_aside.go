@@ -13,7 +13,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/store/compactfile"
 )
 
-// SegmentsDir is the directory in the root of a store with the wanted messages that have outlived the log.
+// SegmentsDir is the name of the directories with the wanted messages that have outlived the log. See SegmentDirs.
 const SegmentsDir = "segments"
 
 // SetAside removes the messages of a closed store, and everything that is derived from them. If suffix is not empty, files and directories
@@ -51,7 +51,7 @@ func RemoveLog(fsys vfs.FS, cfg *Config) error {
 
 // pathsOfLog returns the paths of the log, and of everything that is derived from it.
 func (c *Config) pathsOfLog() []string {
-	paths := append(c.logDirs(), c.oldLogDirs()...)
+	paths := append(c.LogDirs(), c.oldLogDirs()...)
 	paths = append(paths, c.queueDir(), c.packedDir(), c.batchQueueDir(), c.extDir(), c.indexDir(), c.checkpointPath())
 	paths = append(paths, c.checksumDir(), c.queueChecksumDir(), c.indexChecksumDir())
 	for _, name := range []string{"timerwheel", "timerlog", "config/timercheck", "config/" + compactfile.CatalogName, compactfile.DirName} {

@@ -169,7 +169,7 @@ func newStore(cfg Config, d Deps) *Store {
 
 func (s *Store) open(ctx context.Context) error {
 	cfg := s.config()
-	for _, dir := range append([]string{cfg.Root}, cfg.logDirs()...) {
+	for _, dir := range append([]string{cfg.Root}, cfg.LogDirs()...) {
 		if err := vfs.CreateDir(s.deps.FS, dir); err != nil {
 			return fmt.Errorf("create directory %s: %w", dir, err)
 		}
@@ -271,7 +271,7 @@ func (s *Store) logConfig() commitlog.Config {
 	return commitlog.Config{
 		Now:              s.now,
 		Handles:          s.handles,
-		Dirs:             cfg.logDirs(),
+		Dirs:             cfg.LogDirs(),
 		OldDirs:          cfg.oldLogDirs(),
 		FileSize:         cfg.LogFileBytes,
 		Logger:           s.deps.Logger,

@@ -87,7 +87,7 @@ func derivedFiles(t *testing.T, s *Store) map[string][]byte {
 	cfg := s.config()
 	errs := []error{s.Close()}
 	files := map[string][]byte{}
-	for _, dir := range []string{cfg.logDirs()[0], cfg.queueDir(), cfg.batchQueueDir(), cfg.extDir(), cfg.checksumDir(), cfg.indexDir()} {
+	for _, dir := range []string{cfg.LogDirs()[0], cfg.queueDir(), cfg.batchQueueDir(), cfg.extDir(), cfg.checksumDir(), cfg.indexDir()} {
 		n := 0
 		errs = append(errs, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 			if errors.Is(err, fs.ErrNotExist) || (err == nil && entry.IsDir()) {

@@ -211,5 +211,14 @@ func (s *State) SaveOffsets() error {
 	return cmp.Or(fileErr, replicationErr)
 }
 
+// FlushOffsets is like SaveOffsets, but does not wait for the slaves, whose disks may be full. A slave that has a later
+// record of the log has the offsets too.
+func (s *State) FlushOffsets() error {
+	if s.recorder.On() {
+		s.appendOffsets()
+	}
+	return s.d.Offsets.Flush()
+}
+
 // Leads reports whether the tables are changed here, and not by the records of a master.
 func (s *State) Leads() bool { return s.leads.Load() }

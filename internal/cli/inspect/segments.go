@@ -23,6 +23,9 @@ func FindSegments(path string) ([]string, error) {
 	} else if !info.IsDir() {
 		return []string{path}, nil
 	}
+	if s, err := FindStore(path); err == nil {
+		return segmentfile.List(vfs.OS, store.SegmentDirs(s.Root, s.LogDirs)...)
+	}
 	return segmentfile.List(vfs.OS, part(path, store.SegmentsDir))
 }
 

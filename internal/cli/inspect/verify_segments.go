@@ -34,8 +34,8 @@ type segmentCheck struct {
 
 // checkSegments verifies the files with the wanted messages that have outlived the log.
 func (v *verifier) checkSegments() error {
-	dir := v.o.Store.path(store.SegmentsDir)
-	paths, err := segmentfile.List(vfs.OS, dir)
+	dirs := store.SegmentDirs(v.o.Store.Root, v.o.Store.LogDirs)
+	paths, err := segmentfile.List(vfs.OS, dirs...)
 	if err != nil {
 		return err
 	}
@@ -51,7 +51,7 @@ func (v *verifier) checkSegments() error {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Queue, b.Queue))
 	}
 	for _, r := range slices.SortedFunc(maps.Values(c.catalog), byName) {
-		c.checkRange(dir, r)
+		c.checkRange(dirs[0], r)
 	}
 	return nil
 }

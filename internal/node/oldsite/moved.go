@@ -50,7 +50,7 @@ func (s *Server) saveMoved(ctx context.Context, st Store, from int64, dir string
 	if err := tail.saveCompacted(segments); err != nil {
 		return nil, 0, fmt.Errorf("some are compacted: %w. To go on without these messages, move %s away", err, segments.CatalogPath())
 	}
-	if err := tail.saveWanted(filepath.Join(st.Root, store.SegmentsDir)); err != nil {
+	if err := tail.saveWanted(store.SegmentDirs(st.Root, st.LogDirs)); err != nil {
 		return nil, 0, err
 	}
 	return tail.files, tail.messages, nil
@@ -113,12 +113,12 @@ func (t *movedTail) saveSegment(files compactfile.Files, s *compactfile.Segment)
 	return err
 }
 
-// saveWanted saves the part of the tail that is in the segments of a directory.
-func (t *movedTail) saveWanted(dir string) error {
+// saveWanted saves the part of the tail that is in the segments of some directories.
+func (t *movedTail) saveWanted(dirs []string) error {
 	if t.from >= t.to {
 		return nil
 	}
-	paths, err := segmentfile.List(t.fs, dir)
+	paths, err := segmentfile.List(t.fs, dirs...)
 	for _, path := range paths {
 		if err := segmentfile.Use(t.fs, path, t.saveBlocks); err != nil {
 			return fmt.Errorf("some are in a segment: %w. To go on without these messages, move %s away", err, path)

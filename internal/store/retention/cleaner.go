@@ -167,8 +167,9 @@ type round struct {
 	// keepReason says why the oldest log file stays although it is due for removal. It is nil if nothing blocks the
 	// removal.
 	keepReason error
-	// moves is true if the wanted messages of the oldest log file move to segments, so that they do not keep the file.
-	moves   bool
+	// moves reports whether the wanted messages of the oldest log file move to segments, so that they do not keep the
+	// file. It may have to ask other servers, so it is called only for a file that is due.
+	moves   func() bool
 	removed bool // is true if this round has removed messages
 	// earlyEnd is the physical offset up to which log files may be removed before they expire. It caches the result of
 	// Options.MayRemoveEarly, and is nil until this round has called that function.
@@ -258,6 +259,7 @@ func (c *Cleaner) Now() time.Time {
 func (r *round) removeLogFiles(ctx context.Context) {
 	c := r.c
 	expire := r.mayExpire()
+	defer c.endMove()
 	for left := r.cfg.BatchMax; left > 0; left-- {
 		starts := c.log.Files().Starts()
 		// Never remove the newest file. Also keep a file that has records which are not in their queues yet. Such a
@@ -288,6 +290,7 @@ func (r *round) removeLogFiles(ctx context.Context) {
 		oldStarts := startsOf(c.queues.All())
 		path := c.log.Files().Path(starts[0])
 		err := c.log.RemoveFirst()
+		c.endMove()
 		r.reportRemoved(oldStarts, why)
 		if err != nil {
 			c.o.Logger.Warn("cannot remove an old log file", "file", path, "err", err)
@@ -296,7 +299,7 @@ func (r *round) removeLogFiles(ctx context.Context) {
 		var event slog.Attr
 		if why == CauseDisk || why == CauseSize { // Report an event, because the messages were removed early.
 			// Where wanted messages move, this is routine, and must not push the events about losses out of the list.
-			if !r.moves || c.mayLog("removed early") {
+			if !r.moves() || c.mayLog("removed early") {
 				event = events.Deletion.Attr()
 			}
 			c.removedEarly.Store(starts[1])
@@ -342,7 +345,7 @@ var errUndelivered = errors.New("the first file has delayed, timed or transactio
 func (r *round) cause(fileEnd int64, mayExpire bool) Cause {
 	var why Cause
 	switch {
-	case mayExpire && r.expired(fileEnd) && !r.needed(fileEnd) && (r.moves || !r.keptAfterExpiry(fileEnd)):
+	case mayExpire && r.expired(fileEnd) && !r.needed(fileEnd) && (r.moves() || !r.keptAfterExpiry(fileEnd)):
 		why = CauseAge
 	case r.released(fileEnd):
 		why = CauseTier
@@ -372,11 +375,9 @@ func (r *round) lackOfSpace(fileEnd int64) Cause {
 	switch {
 	case r.tooLarge():
 		return r.checkEarlyRemoval(fileEnd, CauseSize)
-	case r.moves && r.cfg.CleanForcibly && c.o.Segments.Urgent(fileEnd):
-		// As with a size limit, the master does not wait to hand over its role, because its disk is not full yet.
-		if r.checkEarlyRemoval(fileEnd, CauseSize) != "" {
-			return CauseDisk
-		}
+	// As with a size limit, the master does not wait to hand over its role, because its disk is not full yet.
+	case r.cfg.CleanForcibly && c.o.Segments != nil && c.o.Segments.Urgent(fileEnd) && r.moves() && r.mayRemoveEarly(fileEnd, CauseSize):
+		return CauseDisk
 	case r.cfg.CleanForcibly && c.usedPercent() > clean && c.stillAbove(clean):
 		if c.cleaningHelps(clean) {
 			// The hold comes last, so that it also applies at a replica that has become the master in between.
@@ -403,14 +404,7 @@ func (r *round) tooLarge() bool {
 // expires. If so, it returns the given cause, which is CauseSize or CauseDisk. If the file must stay, it returns "".
 func (r *round) checkEarlyRemoval(fileEnd int64, why Cause) Cause {
 	c := r.c
-	if c.o.MayRemoveEarly == nil {
-		return why
-	}
-	if r.earlyEnd == nil || r.earlyCause != why {
-		r.earlyEnd = new(c.o.MayRemoveEarly(why == CauseDisk))
-		r.earlyCause = why
-	}
-	if fileEnd <= *r.earlyEnd {
+	if r.mayRemoveEarly(fileEnd, why) {
 		return why
 	}
 	if c.mayLog("kept for the group") {
@@ -419,6 +413,18 @@ func (r *round) checkEarlyRemoval(fileEnd int64, why Cause) Cause {
 			"cause", why, "used_percent", c.usedPercent())
 	}
 	return ""
+}
+
+// mayRemoveEarly is like checkEarlyRemoval, and logs nothing.
+func (r *round) mayRemoveEarly(fileEnd int64, why Cause) bool {
+	if r.c.o.MayRemoveEarly == nil {
+		return true
+	}
+	if r.earlyEnd == nil || r.earlyCause != why {
+		r.earlyEnd = new(r.c.o.MayRemoveEarly(why == CauseDisk))
+		r.earlyCause = why
+	}
+	return fileEnd <= *r.earlyEnd
 }
 
 // delivered reports whether the broker itself has no more work to do on the messages below the physical offset fileEnd.

@@ -51,7 +51,7 @@ func (c *Cleaner) MeasureDisks() {
 	d := &c.disks
 	var best *vfs.Usage
 	for _, dir := range c.o.LogDirs() {
-		u, err := c.o.FS.Usage(dir)
+		u, err := c.usage(dir)
 		if err != nil {
 			d.measureFault.Failed(c.o.Logger, slog.LevelWarn, "cannot measure how full the disk is",
 				"dir", dir, "err", err)
@@ -64,7 +64,7 @@ func (c *Cleaner) MeasureDisks() {
 	if best != nil {
 		d.log.Store(best)
 	}
-	if u, err := c.o.FS.Usage(c.o.Root); err == nil {
+	if u, err := c.usage(c.o.Root); err == nil {
 		d.queues.Store(&u)
 	}
 	cfg := c.o.Config()
@@ -216,9 +216,9 @@ func (c *Cleaner) cleaningHelps(level int) bool {
 		gain += c.o.Segments.SharedBytes()
 	}
 	derived := c.queues.Bytes()
-	// Assume that the log and the queues share a disk if their usages are equal, or if one is unknown. Removing log,
+	// Assume that the log and the queues share a disk if one of them is unknown. Removing log,
 	// queue and index files then frees space on the same disk, so add their sizes.
-	if log == nil || queues == nil || *log == *queues {
+	if log == nil || queues == nil || log.Device == queues.Device {
 		return freeingSuffices(log, gain+derived, level)
 	}
 	return freeingSuffices(log, gain, level) && freeingSuffices(queues, derived, level)

@@ -36,7 +36,7 @@ func (r *round) keptAfterExpiry(fileEnd int64) bool {
 // disk is full.
 func (r *round) keptOnFullDisk(fileEnd int64) bool {
 	c := r.c
-	if c.o.Hold == nil || !r.cfg.HoldUnread || r.moves {
+	if c.o.Hold == nil || !r.cfg.HoldUnread || r.moves() {
 		return false
 	}
 	age, known := r.age(fileEnd)

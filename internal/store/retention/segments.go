@@ -5,9 +5,10 @@ package retention
 
 import (
 	"context"
-	"errors"
+	"sync"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/events"
 )
 
@@ -19,9 +20,13 @@ type Segments interface {
 	Tidy(ctx context.Context, r *Round)
 	// Moves reports whether Move would save all wanted messages of the file. If not, the Hold decides whether it stays.
 	Moves(end int64) bool
-	// Move is called before each removal of a log file, whatever Moves has reported. The file stays after an error,
-	// except after ErrNoMoves, which takes back the result of Moves.
+	// Move is called before each removal of a log file, whatever Moves has reported. The file stays after an error.
 	Move(ctx context.Context, end int64, r *Round) error
+	// EndMove is called when that file is removed, or stays. Until then, no other broker copies a file to the same disk.
+	EndMove()
+	// Copying returns how many bytes a disk has twice, because a move of any broker has not ended yet. Any goroutine may
+	// call it.
+	Copying(device uint64) int64
 	// Urgent reports whether the file should go although the disk is not full yet. Large backlogs free no space when
 	// they move, so they must have left the log before other topics need the space behind them.
 	Urgent(end int64) bool
@@ -34,12 +39,11 @@ type Segments interface {
 	MovedBelow() int64
 }
 
-// ErrNoMoves is returned by Segments.Move if another broker of the group could not read segments.
-var ErrNoMoves = errors.New("messages cannot move to segments")
-
 // Round is what Segments needs to know of a round of cleaning.
 type Round struct {
 	Now time.Time // is the current time for computing the ages of messages
+	// Moves is the result of Segments.Moves for the file that Move is called for.
+	Moves bool
 	// ReplicasFull is true at a master that must remove log files, because too few of its replicas have room.
 	ReplicasFull bool
 	// LogBytes returns the size of the log, and that of the queues and the key index.
@@ -64,20 +68,18 @@ func (r *round) forSegments() *Round {
 // causeAfterMove is like cause, but the wanted messages of the file are in segments if the result is not "".
 func (r *round) causeAfterMove(ctx context.Context, fileEnd int64, mayExpire bool) Cause {
 	segments := r.c.o.Segments
-	r.moves = segments != nil && segments.Moves(fileEnd)
+	r.moves = sync.OnceValue(func() bool { return segments != nil && segments.Moves(fileEnd) })
 	why := r.cause(fileEnd, mayExpire)
 	if why == "" || segments == nil {
 		return why
 	}
 	// The file must go right after Move has last asked what is wanted. The caller repeats a failed checkpoint.
 	_ = r.c.queues.Checkpoint(fileEnd)
-	err := segments.Move(ctx, fileEnd, r.forSegments())
-	switch {
-	case err == nil:
+	round := r.forSegments()
+	round.Moves = r.moves()
+	err := segments.Move(ctx, fileEnd, round)
+	if err == nil {
 		return why
-	case errors.Is(err, ErrNoMoves):
-		r.moves = false
-		return r.cause(fileEnd, mayExpire)
 	}
 	r.keepReason = err
 	_, clean, _ := r.cfg.DiskLevels()
@@ -86,6 +88,27 @@ func (r *round) causeAfterMove(ctx context.Context, fileEnd int64, mayExpire boo
 			"err", err, "used_percent", r.c.usedPercent(), events.Health.Attr())
 	}
 	return ""
+}
+
+func (c *Cleaner) endMove() {
+	if c.o.Segments != nil {
+		c.o.Segments.EndMove()
+	}
+}
+
+// copyMargin is the part of a disk, in percent, up to which the copy of a log file does not count as used.
+const copyMargin = 4
+
+// usage measures the disk of a directory. It leaves out the copy of a log file that is about to be removed, because a move
+// must not make brokers refuse sends or hand over their roles.
+func (c *Cleaner) usage(dir string) (vfs.Usage, error) {
+	u, err := c.o.FS.Usage(dir)
+	if err == nil && c.o.Segments != nil {
+		twice := min(c.o.Segments.Copying(u.Device), u.Usable()/100*copyMargin, u.Total-u.Free)
+		u.Free += twice
+		u.Available += twice
+	}
+	return u, err
 }
 
 // segmentBytes returns the size of the segments.

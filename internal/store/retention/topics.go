@@ -98,7 +98,7 @@ func (r *round) keepsLonger(topic string, next int64) bool {
 		age, _ := r.age(next)
 		return age < local
 	}
-	return !r.moves && r.topicTimes[topic] > r.cfg.Reserved
+	return r.topicTimes[topic] > r.cfg.Reserved && !r.moves()
 }
 
 // needs reports whether a queue needs the log file that ends at next.

@@ -37,15 +37,17 @@ func ParseName(name string) (number int64, ok bool) {
 	return number, err == nil && name == Name(number)
 }
 
-// List returns the paths of the segments in a directory, the oldest first. The directory need not exist.
-func List(fsys vfs.FS, dir string) (paths []string, err error) {
-	entries, err := fsys.ReadDir(dir)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("list the segments: %w", err)
-	}
-	for _, e := range entries {
-		if _, ok := ParseName(e.Name()); ok {
-			paths = append(paths, filepath.Join(dir, e.Name()))
+// List returns the sorted paths of the segments in some directories, which need not exist.
+func List(fsys vfs.FS, dirs ...string) (paths []string, err error) {
+	for _, dir := range dirs {
+		entries, err := fsys.ReadDir(dir)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, fmt.Errorf("list the segments: %w", err)
+		}
+		for _, e := range entries {
+			if _, ok := ParseName(e.Name()); ok {
+				paths = append(paths, filepath.Join(dir, e.Name()))
+			}
 		}
 	}
 	slices.Sort(paths)

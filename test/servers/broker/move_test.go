@@ -42,6 +42,8 @@ func (r *running) startLogFile() int64 {
 	for r.Probe().Store.LogEnd() <= next {
 		r.send(filler, strings.Repeat("x", 8000), nil)
 	}
+	// The messages of a small topic without groups would outlive the log.
+	r.Probe().Offsets.Commit(filler, r.group(), 0, r.Probe().Store.NextOffset(filler, 0))
 	return next
 }
 

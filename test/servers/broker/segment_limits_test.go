@@ -107,7 +107,7 @@ func (d *storeDisk) Usage(string) (vfs.Usage, error) {
 	return vfs.Usage{Total: total, Free: total - d.used(), Available: total - d.used()}, nil
 }
 
-// startWithFullSegments returns a broker whose disk is 78 % full, mostly with the segments of the queue large.
+// startWithFullSegments returns a broker whose disk is 76 % full, mostly with the segments of the queue large.
 func startWithFullSegments(t *testing.T) (r *running, small, large *unreadQueue) {
 	c, cfg := newClock(), testConfig(t, eightFiles, refusingLoss)
 	cfg.Store.Retention.ReservedBytes = 0
@@ -124,7 +124,7 @@ func startWithFullSegments(t *testing.T) (r *running, small, large *unreadQueue)
 	if low, _ := r.Probe().Store.Local().Range(large.topic, 0); low != 500 {
 		t.Fatalf("%d messages have left the log", low)
 	}
-	disk.total.Store(disk.used() / 78 * 100)
+	disk.total.Store(disk.used() / 76 * 100)
 	time.Sleep(time.Minute)
 	large.isWhole(r)
 	return r, small, large

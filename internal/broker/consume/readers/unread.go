@@ -45,7 +45,7 @@ func (l *List) Unread(t *topic.Config) map[string]Spans {
 	p := l.parts.Load()
 	unread := map[string]Spans{}
 	for group, names := range l.progressNames(t) {
-		if protocol.IsPredefinedGroup(group) || (!l.Groups.Exists(group) && !p.Divider.IsLane(group)) {
+		if !l.isUserGroup(group) {
 			continue
 		}
 		for id := range min(t.ReadQueueNums, protocol.MaxQueues) {
@@ -68,6 +68,19 @@ func (l *List) Unread(t *topic.Config) map[string]Spans {
 		}
 	}
 	return unread
+}
+
+// HasProgress reports whether any group has stored progress in a topic. The broker's own groups do not count.
+func (l *List) HasProgress(t *topic.Config) bool {
+	if t.MessageType == topic.Lite && slices.ContainsFunc(l.parts.Load().LiteGroups(t.TopicName), l.hasLiteOffsets) {
+		return true
+	}
+	return slices.ContainsFunc(l.Of(t.TopicName), func(r Reader) bool { return l.isUserGroup(r.Group) })
+}
+
+// isUserGroup reports whether a group or a lane exists, and is not one of the broker's own.
+func (l *List) isUserGroup(group string) bool {
+	return !protocol.IsPredefinedGroup(group) && (l.Groups.Exists(group) || l.parts.Load().Divider.IsLane(group))
 }
 
 // progressNames returns the values of Reader.Name under which each group of a topic keeps its progress.

@@ -7,6 +7,10 @@
 // broadcasts now has none, and a hold begins after the messages that the group's filter has passed over (filtered.go).
 // A hold is firm if it can cause a refusal. That of an abandoned group is not (abandoned.go).
 //
+// Only a stored fact makes a message unwanted: a commit, a command, or expiry. A group's mode, its filter and its absence
+// are inferred from clients, which may be wrong or only visiting. What they leave out is therefore spare in the terms of
+// package diskshare: it causes no refusal, but stays while there is room.
+//
 // Where messages can move, package retain asks for the wanted ones (wanted.go), and decides which topics are refused.
 // Service.Refusal gives the error for such a send.
 //
@@ -15,7 +19,7 @@
 //
 //   - Needs: may a full disk remove the file? Not if it has an unexpired message of a firm hold. The store then
 //     refuses all sends, and names the hold. The setting holdUnreadMessages turns this on.
-//   - Wants: should the expired file stay while the disk has space? Yes if it is part of a hold, unless the operator
+//   - Wants: should the expired file stay while the disk has space? Yes if it has unread messages, unless the operator
 //     has chosen the retention time. The setting unreadReservedTime limits the age.
 //
 // The package stores nothing. The master computes each answer from the offsets and members at that moment (package

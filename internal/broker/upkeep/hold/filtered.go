@@ -4,7 +4,7 @@
 package hold
 
 // A lite pull consumer of Java commits only past the messages that it has received. With a rare tag, its offset stays
-// far behind its pulls. This file finds the messages in between that the broker has filtered out, and that hold nothing.
+// far behind its pulls. This file finds the messages in between that the broker has filtered out, and that are only spare.
 //
 // It applies the group's filter again, instead of watching the pulls. So it also works after a start or an election.
 

@@ -140,7 +140,7 @@ func (m *master) filter(_, _, _, expression string) (store.Filter, error) {
 	return tagFilter{expression, &m.filteredMessages}, nil
 }
 
-func (m *master) Moving() bool                { return m.moving }
+func (m *master) MayMove(bool) bool           { return m.moving }
 func (m *master) Verdict() *diskshare.Verdict { return &m.verdict }
 
 // Measure takes each message for 10 bytes.
@@ -157,14 +157,25 @@ func (m *master) pulled(name string, next int64) {
 	m.Offsets.SetPulled([]byte("orders"), []byte(name), 0, offset.Pull{Next: next, At: time.Now()})
 }
 
-// wanted describes the result of Wanted, with "QUEUE FROM UNEXPIRED FIRM END" for each queue.
+// wanted describes the result of Wanted, with "QUEUE FROM UNEXPIRED FIRM END" for each queue. If some messages are spare,
+// "spare below HELD" or "unclaimed" follows.
 func (m *master) wanted(withSegments ...string) string {
 	m.Helper()
-	wants, err := m.holds.Wanted(m.Context(), time.Now(), func(topic string) bool { return slices.Contains(withSegments, topic) })
+	hasSegments := map[string]bool{}
+	for _, topic := range withSegments {
+		hasSegments[topic] = true
+	}
+	wants, err := m.holds.Wanted(m.Context(), time.Now(), hasSegments)
 	m.Must(err)
 	var texts []string
 	for _, w := range wants {
-		texts = append(texts, fmt.Sprintf("%s %d %d %d %d", w.Queue.Topic, w.From, w.Unexpired, w.Firm, w.End))
+		text := fmt.Sprintf("%s %d %d %d %d", w.Queue.Topic, w.From, w.Unexpired, w.Firm, w.End)
+		if w.Unclaimed {
+			text += " unclaimed"
+		} else if w.Held > w.From {
+			text += fmt.Sprint(" spare below ", w.Held)
+		}
+		texts = append(texts, text)
 	}
 	slices.Sort(texts)
 	return strings.Join(texts, ", ")

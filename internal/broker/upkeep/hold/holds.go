@@ -6,6 +6,7 @@ package hold
 import (
 	"cmp"
 	"context"
+	"maps"
 	"math"
 	"time"
 
@@ -32,6 +33,8 @@ type topicHolds struct {
 	topic *topic.Config
 	now   time.Time
 	holds []*hold
+	// unread has the spans of all groups. Unlike the holds, it follows from stored facts alone.
+	unread readers.Spans
 	// unexpired has the results of Service.firstUnexpired.
 	unexpired map[store.QueueName]int64
 }
@@ -39,11 +42,10 @@ type topicHolds struct {
 // holdsIn returns the holds in a topic, whatever the settings and the ages of the messages are.
 func (s *Service) holdsIn(ctx context.Context, t *topic.Config, now time.Time) *topicHolds {
 	in := &topicHolds{topic: t, now: now}
-	for group, spans := range s.Unread(t) {
-		if !s.d.Groups.Get(group).HoldsLog(t.TopicName) {
-			continue
-		}
-		if spans = s.withoutFiltered(group, spans); len(spans) == 0 {
+	for group, spans := range s.unfinished(t) {
+		in.unread = append(in.unread, spans...)
+		spans = s.held(group, t, spans)
+		if len(spans) == 0 {
 			continue
 		}
 		h := &hold{LogHold: protocol.LogHold{Group: group, Topic: t.TopicName, Messages: spans.Messages()}, spans: spans}
@@ -53,20 +55,41 @@ func (s *Service) holdsIn(ctx context.Context, t *topic.Config, now time.Time) *
 	return in
 }
 
-// Unread is like readers.List.Unread, but a group also needs its dead letters that were not resent, and a group that
-// broadcasts now needs nothing else.
-func (s *Service) Unread(t *topic.Config) map[string]readers.Spans {
-	unread := s.d.Readers.Unread(t)
-	for group := range unread {
-		if s.d.Readers.Broadcasting(group) {
-			delete(unread, group)
-		}
+// unfinished is like stored, without the groups that may lose messages of the topic.
+func (s *Service) unfinished(t *topic.Config) map[string]readers.Spans {
+	unread := s.stored(t)
+	maps.DeleteFunc(unread, func(group string, _ readers.Spans) bool { return !s.d.Groups.Get(group).HoldsLog(t.TopicName) })
+	return unread
+}
+
+// held returns the part of a group's unfinished messages that its clients still seem to want.
+func (s *Service) held(group string, t *topic.Config, spans readers.Spans) readers.Spans {
+	if s.keepsOwnOffsets(group, t) {
+		return nil
 	}
+	return s.withoutFiltered(group, spans)
+}
+
+// keepsOwnOffsets reports whether a group broadcasts now, so that it needs nothing but its dead letters.
+func (s *Service) keepsOwnOffsets(group string, t *topic.Config) bool {
+	return t.TopicName != protocol.DeadLetterTopic(group) && s.d.Readers.Broadcasting(group)
+}
+
+// stored is like readers.List.Unread, but a group also needs its dead letters that were not resent.
+func (s *Service) stored(t *topic.Config) map[string]readers.Spans {
+	unread := s.d.Readers.Unread(t)
 	if group, ok := ownerOfLetters(t.TopicName); ok {
 		if spans := s.openLetters(t); len(spans) > 0 {
 			unread[group] = spans
 		}
 	}
+	return unread
+}
+
+// Unread is like stored, without the groups that broadcast now.
+func (s *Service) Unread(t *topic.Config) map[string]readers.Spans {
+	unread := s.stored(t)
+	maps.DeleteFunc(unread, func(group string, _ readers.Spans) bool { return s.keepsOwnOffsets(group, t) })
 	return unread
 }
 

@@ -5,6 +5,7 @@ package hold_test
 
 import (
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -67,7 +68,7 @@ func TestWhatAGroupHolds(t *testing.T) {
 		},
 		"it broadcasts now": {
 			func(m *master) { broadcasts(m, "a") },
-			"", "", "",
+			"", "orders 1 1 5 5 spare below 5", "",
 		},
 		"only its newest member broadcasts": {
 			func(m *master) {
@@ -78,7 +79,7 @@ func TestWhatAGroupHolds(t *testing.T) {
 		},
 		"its oldest message has expired": {
 			expire,
-			"billing 7 abandoned", "orders 1 5 8 8", "",
+			"billing 7 abandoned", "orders 1 5 8 8 spare below 8", "",
 		},
 		"only a message that it has consumed has expired": {
 			func(m *master) {
@@ -92,11 +93,11 @@ func TestWhatAGroupHolds(t *testing.T) {
 				m.Pass(unreadReserved)
 				expire(m)
 			},
-			"billing 7 abandoned", "orders 5 5 8 8", "",
+			"billing 7 abandoned", "orders 5 5 8 8 spare below 8", "",
 		},
 		"its oldest message is gone": {
 			remove,
-			"billing 3 abandoned", "orders 5 5 8 8", "",
+			"billing 3 abandoned", "orders 5 5 8 8 spare below 8", "",
 		},
 		"its oldest message was purged": {
 			purge,
@@ -107,14 +108,14 @@ func TestWhatAGroupHolds(t *testing.T) {
 				purge(m)
 				expire(m)
 			},
-			"billing 6 abandoned", "orders 5 8 11 11", "",
+			"billing 6 abandoned", "orders 5 8 11 11 spare below 11", "",
 		},
 		"the first message after a purge is gone": {
 			func(m *master) {
 				purge(m)
 				remove(m)
 			},
-			"billing 3 abandoned", "orders 8 8 11 11", "",
+			"billing 3 abandoned", "orders 8 8 11 11 spare below 11", "",
 		},
 		"only messages that it has consumed are gone": {
 			func(m *master) {
@@ -168,7 +169,7 @@ func TestWhatAGroupHolds(t *testing.T) {
 				m.join("billing", "a", "refund")
 				m.pulled("billing", 5)
 			},
-			"", "", "",
+			"", "orders 1 1 5 5 spare below 5", "",
 		},
 		"the topic is tiered": {
 			func(m *master) { m.PutTopic("orders", 1, 1, attr.LocalTime+"=1") },
@@ -179,21 +180,21 @@ func TestWhatAGroupHolds(t *testing.T) {
 				expire(m)
 				m.Join(group.Membership{Group: "billing"}, "a", "clicks", "*")
 			},
-			"billing 7 abandoned", "orders 1 5 8 8", "",
+			"billing 7 abandoned", "orders 1 5 8 8 spare below 8", "",
 		},
 		"it is abandoned, and another group is down": {
 			func(m *master) {
 				expire(m)
 				m.Commit("orders", "audit", 6)
 			},
-			"billing 7 abandoned, audit 2 idle", "orders 1 5 6 8", "audit",
+			"billing 7 abandoned, audit 2 idle", "orders 1 5 6 8 spare below 6", "audit",
 		},
 		"its members have departed, and their messages are gone": {
 			func(m *master) {
 				m.Enroll("orders", "billing", "old", 1)
 				remove(m)
 			},
-			"billing 3 abandoned", "orders 5 5 8 8", "",
+			"billing 3 abandoned", "orders 5 5 8 8 spare below 8", "",
 		},
 		"one of its departed members has lost nothing": {
 			func(m *master) {
@@ -232,24 +233,24 @@ func TestWhatAGroupHolds(t *testing.T) {
 }
 
 // In each situation, a group with the tag refund has first pulled the messages "paid paid refund paid paid", and committed 0.
-func TestFilteredMessagesHoldNothing(t *testing.T) {
+func TestFilteredMessagesAreSpare(t *testing.T) {
 	t.Parallel()
 	for situation, row := range map[string]struct {
 		arrange func(m *master, member group.Peer)
 		wanted  string
 	}{
-		"a message is delivered and not committed": {func(*master, group.Peer) {}, "orders 2 2 2 5"},
-		"that message is committed":                {func(m *master, _ group.Peer) { m.Commit("orders", "billing", 3) }, ""},
+		"a message is delivered and not committed": {func(*master, group.Peer) {}, "orders 0 0 2 5 spare below 2"},
+		"that message is committed":                {func(m *master, _ group.Peer) { m.Commit("orders", "billing", 3) }, "orders 3 3 5 5 spare below 5"},
 		"the newest messages are not pulled yet": {
 			func(m *master, _ group.Peer) {
 				m.Commit("orders", "billing", 3)
 				m.Send("orders", 0, 2, "TAGS=paid")
 			},
-			"orders 5 5 5 7",
+			"orders 3 3 5 7 spare below 5",
 		},
 		"the consumer is down": {
 			func(m *master, member group.Peer) { m.Members.Leave(member, "billing") },
-			"orders 2 2 2 5",
+			"orders 0 0 2 5 spare below 2",
 		},
 		"the consumer has another filter now": {
 			func(m *master, member group.Peer) {
@@ -271,14 +272,14 @@ func TestFilteredMessagesHoldNothing(t *testing.T) {
 				m.Members.Leave(member, "billing")
 				m.Pass(3 * time.Hour)
 			},
-			"orders 2 2 2 5",
+			"orders 0 0 2 5 spare below 2",
 		},
 		"the member has dropped the topic": {
 			func(m *master, member group.Peer) {
 				m.Members.Leave(member, "billing")
 				m.Join(group.Membership{Group: "billing"}, "b", "clicks", "other")
 			},
-			"orders 2 2 2 5",
+			"orders 0 0 2 5 spare below 2",
 		},
 		"the group pops now": {
 			func(m *master, member group.Peer) {
@@ -309,7 +310,7 @@ func TestFilteredMessagesHoldNothing(t *testing.T) {
 				m.Offsets.Reset("orders", "billing", 0, 1)
 				m.pulled("billing", 5)
 			},
-			"orders 2 2 2 5",
+			"orders 1 1 2 5 spare below 2",
 		},
 	} {
 		withMaster(t, situation, func(m *master) {
@@ -322,7 +323,7 @@ func TestFilteredMessagesHoldNothing(t *testing.T) {
 			m.wanted()
 			row.arrange(m, member)
 			m.Want("wanted", m.wanted(), row.wanted)
-			m.Want("the log is needed", m.needs() != "", strconv.FormatBool(row.wanted != ""))
+			m.Want("the log is needed", m.needs() != "", strconv.FormatBool(!strings.HasPrefix(row.wanted, "orders 3 3 5 5")))
 			tested := m.filteredMessages
 			m.wanted()
 			m.Want("messages tested again", m.filteredMessages-tested, "0")

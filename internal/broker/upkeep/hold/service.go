@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -55,11 +56,11 @@ type Parts struct {
 
 // Segments is what a Service needs to know of package retain.
 type Segments interface {
-	// Moving reports whether wanted messages leave the log, so that a hold costs only its own size. It may block.
-	Moving() bool
+	// MayMove reports whether wanted messages leave the log, so that a hold costs only its own size. It may block.
+	MayMove(holdUnread bool) bool
 	// Verdict returns what the backlogs on the disk must do. It does not block.
 	Verdict() *diskshare.Verdict
-	// Measure returns a function that estimates the size of the offsets [from, end) of a queue within w. It may block.
+	// Measure returns a function that gives the size of the offsets [from, end) of a queue within w. It may block.
 	Measure(w Want) func(from, end int64) int64
 }
 
@@ -109,7 +110,7 @@ func (s *Service) Needs(end int64, expired func(topic string) bool) error {
 	case p == nil || !s.complete():
 		return ErrNotKnown
 	}
-	h := s.oldestBelow(end, func(t *topic.Config) bool { return !expired(t.TopicName) }, s.isFirm)
+	h := s.oldestBelow(end, func(t *topic.Config) bool { return !expired(t.TopicName) })
 	if h == nil {
 		return nil
 	}
@@ -163,7 +164,17 @@ func (s *Service) Wants(end int64) bool {
 	case p == nil || !s.complete():
 		return true
 	}
-	return s.oldestBelow(end, hasDefaultRetention, func(*hold) bool { return true }) != nil
+	inFile := func(span readers.Span) bool { return s.physicalOffset(span) < end }
+	wanted := false
+	s.d.Topics.Each(func(_ string, t *topic.Config) bool {
+		if hasDefaultRetention(t) && !keptOutsideLog(t) {
+			for _, spans := range s.unfinished(t) {
+				wanted = wanted || slices.ContainsFunc(spans, inFile)
+			}
+		}
+		return !wanted
+	})
+	return wanted
 }
 
 // extends reports whether holds outlast the broker's retention time.
@@ -174,15 +185,15 @@ func (s *Service) extends() bool {
 
 func hasDefaultRetention(t *topic.Config) bool { return t.Reserved == 0 }
 
-// oldestBelow returns a hold that counts, and begins below a physical offset in one of the selected topics, or nil.
-func (s *Service) oldestBelow(end int64, selected func(*topic.Config) bool, counts func(*hold) bool) (oldest *hold) {
+// oldestBelow returns a firm hold that begins below a physical offset in one of the selected topics, or nil.
+func (s *Service) oldestBelow(end int64, selected func(*topic.Config) bool) (oldest *hold) {
 	now := s.parts.Load().Store.Now()
 	search := func(_ string, t *topic.Config) bool {
 		if t == nil || keptOutsideLog(t) || !selected(t) {
 			return true
 		}
 		for _, h := range s.holdsIn(context.Background(), t, now).holds {
-			if !counts(h) {
+			if !s.isFirm(h) {
 				continue
 			}
 			s.locate(h)

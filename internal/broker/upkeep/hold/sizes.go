@@ -15,7 +15,7 @@ import (
 
 // room describes the space that holds can use.
 type room struct {
-	// moving is the result of Segments.Moving. If it is true, the verdict says how much space there is.
+	// moving is the result of Segments.MayMove. If it is true, the verdict says how much space there is.
 	moving  bool
 	verdict *diskshare.Verdict
 	// forLog is the present size of the log, and the free space below the level at which sends are refused.
@@ -30,7 +30,7 @@ func (s *Service) measureRoom() *room {
 	info := p.Store.Info()
 	_, _, refuse := s.d.Config().DiskLevels()
 	return &room{
-		moving:     p.Segments.Moving(),
+		moving:     p.Segments.MayMove(s.d.Config().HoldUnread),
 		verdict:    p.Segments.Verdict(),
 		forLog:     info.LogMax - info.LogMin + max(info.DiskFree-info.DiskTotal/100*int64(100-refuse), 0),
 		logEnd:     info.LogMax,
@@ -43,7 +43,7 @@ func (s *Service) measureRoom() *room {
 func (s *Service) describe(ctx context.Context, in *topicHolds, r *room) []protocol.LogHold {
 	p := s.parts.Load()
 	sizes := map[store.QueueName]func(from, end int64) int64{}
-	for q, w := range s.wantsOf(in.holds) {
+	for q, w := range s.wantsOf(in) {
 		sizes[q] = p.Segments.Measure(*w)
 	}
 	_, refused := r.verdict.Refused[in.topic.TopicName]

@@ -24,7 +24,7 @@ const restFactor = 20
 type survey struct {
 	holds  []protocol.LogHold            // is sorted by size, the largest first
 	large  map[string][]protocol.LogHold // has the large holds by topic
-	moving bool                          // is the result of Segments.Moving
+	moving bool                          // is the result of Segments.MayMove
 }
 
 // run surveys the holds until ctx ends. It is a task of the master, so it starts when the offsets are complete.

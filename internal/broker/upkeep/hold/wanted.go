@@ -12,35 +12,33 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/diskshare"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Want is the range of wanted messages in a queue. Its offsets are in this order:
+// Want is the range of wanted messages in a queue.
 //
-//	From             Unexpired          Firm                  End
-//	| expired, but    | not expired, but | unread by a group   |
-//	| still unread    | optional         | that is not gone    |
-//
-// Only the messages from Firm on may cause a refusal. Dead letters, a long retention and the backlogs of abandoned
-// groups are optional.
+// Its firm part is unread by a group that is not gone. Its optional part has dead letters, the messages of a long
+// retention, and expired messages that such a group has not read. Its spare part has what only the behaviour of clients
+// marks as unwanted, and the messages of a topic without groups.
 type Want struct {
 	Queue store.QueueName
 	Topic string // is the topic of the queue, or the parent topic of a lite topic
 
-	From, Unexpired, Firm, End int64
+	diskshare.Parts
 	// Whole is true if consumed messages are wanted too, because the topic has a long retention time.
 	Whole bool
 }
 
-// Wanted returns the wanted messages of all queues at a time. hasSegments reports whether messages of a topic have moved
+// Wanted returns the wanted messages of all queues at a time. hasSegments has the topics whose messages have moved
 // already. Such a topic goes on moving after its settings have changed, so that its queues have no gaps.
 //
 // Only the master may call Wanted. It may block, and fails until the broker knows the progress of all groups.
-func (s *Service) Wanted(ctx context.Context, now time.Time, hasSegments func(topic string) bool) ([]Want, error) {
+func (s *Service) Wanted(ctx context.Context, now time.Time, hasSegments map[string]bool) ([]Want, error) {
 	mayBegin := s.d.Config().HoldUnread || s.extends()
 	wants, all, err := s.wanted(ctx, now, hasSegments, func(t *topic.Config) bool {
-		return (mayBegin && !keptOutsideLog(t)) || hasSegments(t.TopicName)
+		return (mayBegin && !keptOutsideLog(t)) || hasSegments[t.TopicName]
 	})
 	if err == nil && s.d.Config().HoldUnread {
 		s.found.Store(&all)
@@ -50,13 +48,12 @@ func (s *Service) Wanted(ctx context.Context, now time.Time, hasSegments func(to
 
 // WantedIn is like Wanted for some topics that have segments.
 func (s *Service) WantedIn(ctx context.Context, now time.Time, topics map[string]bool) ([]Want, error) {
-	hasSegments := func(topic string) bool { return topics[topic] }
-	wants, _, err := s.wanted(ctx, now, hasSegments, func(t *topic.Config) bool { return topics[t.TopicName] })
+	wants, _, err := s.wanted(ctx, now, topics, func(t *topic.Config) bool { return topics[t.TopicName] })
 	return wants, err
 }
 
 func (s *Service) wanted(
-	ctx context.Context, now time.Time, hasSegments func(string) bool, selected func(*topic.Config) bool,
+	ctx context.Context, now time.Time, hasSegments map[string]bool, selected func(*topic.Config) bool,
 ) (wants []Want, all []*topicHolds, err error) {
 	if s.parts.Load() == nil || !s.complete() {
 		return nil, nil, ErrNotKnown
@@ -70,19 +67,20 @@ func (s *Service) wanted(
 		if len(in.holds) > 0 {
 			all = append(all, in)
 		}
-		found := s.wantsOf(in.holds)
-		if s.keepsWhole(t) {
+		found := s.wantsOf(in)
+		if whole := s.keepsWhole(t); whole || s.isUnclaimed(t) {
 			if t.MessageType == topic.Lite && liteQueues == nil {
 				liteQueues = s.liteQueues()
 			}
-			s.addWholeQueues(found, name, liteQueues[name])
-		} else if hasSegments(name) {
+			s.addWholeQueues(found, name, liteQueues[name], whole)
+		} else if hasSegments[name] {
 			s.addHiddenQueues(found, t)
 		}
 		for _, w := range found {
 			if err = s.limitByAge(ctx, w, t, now); err != nil {
 				return false
 			}
+			w.Held = max(w.Held, w.From)
 			if w.From < w.End {
 				wants = append(wants, *w)
 			}
@@ -103,6 +101,15 @@ func (s *Service) keepsWhole(t *topic.Config) bool {
 	return t.Reserved > s.d.Config().Reserved || (moved != nil && moved(t.TopicName))
 }
 
+// isUnclaimed reports whether a topic waits for its first group, as when a producer goes live before its consumer.
+func (s *Service) isUnclaimed(t *topic.Config) bool {
+	name := t.TopicName
+	if s.d.Topics.IsSystem(name) || t.IsRetry() || protocol.IsDeadLetterTopic(name) || protocol.OnlyForDelivery(name) {
+		return false
+	}
+	return s.d.Config().HoldUnread && !keptOutsideLog(t) && !s.d.Readers.HasProgress(t)
+}
+
 // addHiddenQueues adds the queues with moved messages that readQueueNums hides at present. No group can read them, but
 // the operator may raise the number again.
 func (s *Service) addHiddenQueues(found map[store.QueueName]*Want, t *topic.Config) {
@@ -113,19 +120,28 @@ func (s *Service) addHiddenQueues(found map[store.QueueName]*Want, t *topic.Conf
 		}
 		first, _ := st.QueueRange(t.TopicName, id)
 		if inLog, _ := st.Local().Range(t.TopicName, id); first < inLog {
-			s.wantOf(found, t.TopicName, store.QueueName{Topic: t.TopicName, QueueID: id}).From = first
+			w := s.wantOf(found, t.TopicName, store.QueueName{Topic: t.TopicName, QueueID: id})
+			w.From = first
+			w.Held = first
 		}
 	}
 }
 
-// wantsOf returns the messages of some holds by queue, whatever their age is.
-func (s *Service) wantsOf(holds []*hold) map[store.QueueName]*Want {
+// wantsOf returns the unread messages of a topic by queue, whatever their age is.
+func (s *Service) wantsOf(in *topicHolds) map[store.QueueName]*Want {
 	found := map[store.QueueName]*Want{}
-	for _, h := range holds {
+	for _, span := range in.unread {
+		w := s.wantOf(found, in.topic.TopicName, span.Queue)
+		w.From = min(w.From, span.From)
+	}
+	for _, h := range in.holds {
+		if h.State == protocol.HoldAbandoned {
+			continue
+		}
 		firm := s.isFirm(h)
 		for _, span := range h.spans {
 			w := s.wantOf(found, h.Topic, span.Queue)
-			w.From = min(w.From, span.From)
+			w.Held = min(w.Held, span.From)
 			if firm {
 				w.Firm = min(w.Firm, span.From)
 			}
@@ -138,13 +154,14 @@ func (s *Service) wantsOf(holds []*hold) map[store.QueueName]*Want {
 func (s *Service) wantOf(found map[store.QueueName]*Want, topic string, q store.QueueName) *Want {
 	if found[q] == nil {
 		_, end := s.parts.Load().Store.QueueRange(q.Topic, q.QueueID)
-		found[q] = &Want{Queue: q, Topic: topic, From: end, Firm: end, End: end}
+		found[q] = &Want{Queue: q, Topic: topic, Parts: diskshare.Parts{From: end, Held: end, Firm: end, End: end}}
 	}
 	return found[q]
 }
 
-// addWholeQueues adds all messages of a topic and of its lite topics to found.
-func (s *Service) addWholeQueues(found map[store.QueueName]*Want, topic string, queues []store.QueueName) {
+// addWholeQueues adds all messages of a topic and of its lite topics to found. They are optional with a long
+// retention time, and otherwise unclaimed.
+func (s *Service) addWholeQueues(found map[store.QueueName]*Want, topic string, queues []store.QueueName, longRetention bool) {
 	st := s.parts.Load().Store
 	for _, id := range st.QueueIDs(topic) {
 		queues = append(queues, store.QueueName{Topic: topic, QueueID: id})
@@ -153,7 +170,11 @@ func (s *Service) addWholeQueues(found map[store.QueueName]*Want, topic string, 
 		w := s.wantOf(found, topic, q)
 		first, _ := st.QueueRange(q.Topic, q.QueueID)
 		w.From = min(w.From, first)
-		w.Whole = true
+		w.Whole = longRetention
+		w.Unclaimed = !longRetention
+		if longRetention {
+			w.Held = w.From
+		}
 	}
 }
 
@@ -180,7 +201,7 @@ func (s *Service) limitByAge(ctx context.Context, w *Want, t *topic.Config, now 
 	}
 	w.Firm = max(w.Firm, w.Unexpired)
 	kept := s.unreadTime()
-	if w.Unexpired == w.From || kept <= reserved || !hasDefaultRetention(t) {
+	if w.Unexpired == w.From || kept <= reserved || !hasDefaultRetention(t) || w.Unclaimed {
 		w.From = w.Unexpired
 		return nil
 	}

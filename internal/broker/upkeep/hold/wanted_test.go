@@ -88,6 +88,43 @@ func TestLongRetentionIncludesLiteTopics(t *testing.T) {
 	})
 }
 
+// In each situation, the topic has five expired messages, and three new ones.
+func TestTopicWithoutGroups(t *testing.T) {
+	t.Parallel()
+	for situation, row := range map[string]struct {
+		arrange func(m *master)
+		wanted  string
+	}{
+		"no group has come yet":        {func(*master) {}, "orders 5 5 8 8 unclaimed"},
+		"a client has only subscribed": {func(m *master) { m.join("billing", "a", "*") }, "orders 5 5 8 8 unclaimed"},
+		"a tool has read it":           {func(m *master) { m.Offsets.Commit("orders", protocol.GroupTools, 0, 8) }, "orders 5 5 8 8 unclaimed"},
+		"a group has read it":          {func(m *master) { m.Commit("orders", "billing", 8) }, ""},
+		"holds are off":                {func(m *master) { m.configure(func() { m.config.HoldUnread = false }) }, ""},
+		"its group may lose messages": {func(m *master) {
+			m.Commit("orders", "billing", 0)
+			m.PutGroup("billing", "hold.log=false")
+		}, ""},
+	} {
+		withMaster(t, situation, func(m *master) {
+			m.Send("orders", 0, 5)
+			expire(m)
+			row.arrange(m)
+			m.Want("wanted", m.wanted(), row.wanted)
+			m.Want("needed by", m.needs(), "")
+		})
+	}
+}
+
+func TestVisitorLetsNoExpiredFileGo(t *testing.T) {
+	t.Parallel()
+	withMaster(t, "a client broadcasts with the name of a stopped group", func(m *master) {
+		m.Send("orders", 0, 5)
+		m.Commit("orders", "billing", 1)
+		broadcasts(m, "laptop")
+		m.Want("Wants", m.holds.Wants(m.Store.LogEnd()), "true")
+	})
+}
+
 func TestDeadLettersAreOptional(t *testing.T) {
 	t.Parallel()
 	withMaster(t, "two of five were resent", func(m *master) {
@@ -118,7 +155,7 @@ func TestUnknownTimesKeepMessages(t *testing.T) {
 		expire(m)
 		m.timesAreUnknown = true
 		m.Want("needed by", m.needs(), "billing")
-		if wants, err := m.holds.Wanted(m.Context(), time.Now(), neverExpired); err == nil {
+		if wants, err := m.holds.Wanted(m.Context(), time.Now(), nil); err == nil {
 			m.Errorf("the wanted messages are %+v", wants)
 		}
 		if wants, err := m.holds.WantedIn(m.Context(), time.Now(), map[string]bool{"orders": true}); err == nil {
@@ -127,7 +164,7 @@ func TestUnknownTimesKeepMessages(t *testing.T) {
 		m.timesAreUnknown = false
 		stopped, stop := context.WithCancel(m.Context())
 		stop()
-		if wants, err := m.holds.Wanted(stopped, time.Now(), neverExpired); err == nil {
+		if wants, err := m.holds.Wanted(stopped, time.Now(), nil); err == nil {
 			m.Errorf("the wanted messages after a stop are %+v", wants)
 		}
 	})
@@ -138,7 +175,7 @@ func TestEverythingIsHeldUntilTheProgressIsKnown(t *testing.T) {
 	brokerparts.Run(t, "a start", func(p *brokerparts.Parts) {
 		m := newMaster(p)
 		for _, next := range []func(){m.connect, m.lead} {
-			_, err := m.holds.Wanted(m.Context(), time.Now(), neverExpired)
+			_, err := m.holds.Wanted(m.Context(), time.Now(), nil)
 			m.Want("Wanted fails", errors.Is(err, hold.ErrNotKnown), "true")
 			m.Want("Needs fails", errors.Is(m.holds.Needs(1, neverExpired), hold.ErrNotKnown), "true")
 			m.Want("Wants", m.holds.Wants(1), "true")

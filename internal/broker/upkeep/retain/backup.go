@@ -37,6 +37,11 @@ type backups struct {
 	sparedSince map[*segment]time.Time
 }
 
+func (b *backups) running() bool {
+	last := b.lastRequest.Load()
+	return last != nil && time.Since(*last) <= backupIdle
+}
+
 // KeepForBackup is called with each request of a backup. It does not block.
 func (s *Segments) KeepForBackup() { s.backups.lastRequest.Store(new(time.Now())) }
 
@@ -104,7 +109,7 @@ func (s *Segments) ReadForBackup(digest string, from, size int64) (data []byte, 
 	if g == nil {
 		return nil, replaced
 	}
-	err = segmentfile.Use(s.d.FS, s.shelf.path(g.number), func(r segmentfile.Reader) error {
+	err = segmentfile.Use(s.d.FS, g.path, func(r segmentfile.Reader) error {
 		data, err = r.Bytes(archive.Span{Offset: min(from, r.Size), Size: max(min(size, r.Size-from), 0)})
 		return err
 	})
@@ -140,7 +145,7 @@ func (s *Segments) spareForBackup(unused []*segment, wasteful []*needed) ([]*seg
 	b := &s.backups
 	before := b.sparedSince
 	b.sparedSince = nil
-	if last := b.lastRequest.Load(); last == nil || time.Since(*last) > backupIdle {
+	if !b.running() {
 		return unused, wasteful
 	}
 	spared := map[*segment]time.Time{}
@@ -180,11 +185,11 @@ func (s *Segments) spareForBackup(unused []*segment, wasteful []*needed) ([]*seg
 func (s *Segments) roomForBackup() int64 {
 	cfg := &s.d.Config().Retention
 	_, _, refuse := cfg.DiskLevels()
-	disk, err := s.d.FS.Usage(s.d.Root)
-	if err != nil || roomBelow(disk, refuse-fetchMargin) < 0 || s.rounds.crowded {
+	at, err := s.place()
+	if err != nil || roomBelow(at.target, refuse-fetchMargin) < 0 || s.rounds.crowded {
 		return -1
 	}
-	room := disk.Usable() / 100 * sparedDiskPercent
+	room := at.target.Usable() / 100 * sparedDiskPercent
 	if cfg.ReservedBytes > 0 {
 		room = min(room, cfg.ReservedBytes/100*sparedLimitPercent)
 	}

@@ -79,7 +79,7 @@ func (s *Segments) checkPart(g *segment, from, to int64) (faults []fault, err er
 		if isDamage(readErr) {
 			damage = readErr
 		} else if readErr != nil {
-			err = fmt.Errorf("read the segment %s: %w", s.shelf.path(g.number), readErr)
+			err = fmt.Errorf("read the segment %s: %w", g.path, readErr)
 		}
 	}
 	inPart := func(at archive.Span) bool { return from <= at.Offset && at.Offset < to }
@@ -104,14 +104,14 @@ func (s *Segments) checkPart(g *segment, from, to int64) (faults []fault, err er
 		}
 	}
 	if from < g.size && g.size <= to {
-		_, readErr := s.shelf.load(g.number)
+		_, readErr := s.shelf.load(g.number, g.path)
 		note(readErr)
 	}
 	if !s.shelf.has(g) { // It was removed during the check.
 		return nil, nil
 	}
 	if damage != nil {
-		s.d.Logger.Warn("a segment is damaged outside its messages, and is rewritten", "file", s.shelf.path(g.number), "err", damage)
+		s.d.Logger.Warn("a segment is damaged outside its messages, and is rewritten", "file", g.path, "err", damage)
 		faults = append(faults, fault{segment: g})
 	}
 	if len(faults) > 0 {
@@ -171,7 +171,7 @@ func (s *Segments) ReplaceDeleted() {
 		s.stats.damaged.Add(int64(len(queues)))
 		s.rounds.markDamaged(g)
 		s.d.Logger.Error("a segment was deleted by another program; its messages are fetched if another broker has them",
-			"file", s.shelf.path(g.number), events.Health.Attr())
+			"file", g.path, events.Health.Attr())
 		s.findHolesIn(slices.Compact(queues))
 	}
 }
@@ -183,12 +183,12 @@ func (s *Segments) deletedSegments() []*segment {
 	if len(segments) == 0 {
 		return nil
 	}
-	paths, err := segmentfile.List(s.d.FS, s.shelf.dir)
+	paths, err := segmentfile.List(s.d.FS, s.shelf.dirs...)
 	if err != nil {
 		return nil // Scrubbing reports the error if it lasts.
 	}
 	return slices.DeleteFunc(segments, func(g *segment) bool {
-		_, exists := slices.BinarySearch(paths, s.shelf.path(g.number))
+		_, exists := slices.BinarySearch(paths, g.path)
 		return exists
 	})
 }

@@ -28,7 +28,7 @@ func (s *Segments) readBlock(b *block) (records []byte, mended bool, err error) 
 	if !isDamage(damage) {
 		return records, false, damage
 	}
-	path := s.shelf.path(b.segment.number)
+	path := b.segment.path
 	var remains []byte
 	err = segmentfile.Use(s.d.FS, path, func(r segmentfile.Reader) (err error) {
 		remains, err = r.Remains(b.at)

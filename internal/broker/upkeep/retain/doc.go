@@ -4,7 +4,8 @@
 // Package retain keeps wanted messages after their log file is removed, so that a backlog costs only its own size. See
 // docs/operate/retention.md and docs/internals/formats/segments.md. RocketMQ has no counterpart.
 //
-// Package hold says which messages are wanted, and package diskshare how much room they get. This package moves them.
+// Package hold says which messages are wanted, and package diskshare which of them have room. This package measures
+// them (measure.go), and moves them to the disk of the log (place.go).
 //
 // # Terms
 //
@@ -31,15 +32,19 @@
 // nothing moves. If it must remove the file earlier, it continues each range with all messages of the file.
 // A file without wanted messages causes no record and no copy.
 //
+// The brokers of a process copy one file at a time to a disk. Each keeps its turn until its file is removed.
+//
 // A crash or a failover between two steps leaves the log file in place, and the next master begins again at step 1.
 // A commit that has failed may still reach the replicas, so the master takes it back before it changes anything else.
 //
 // # Freeing space
 //
-// In each round of cleaning, the master shortens the ranges to what is still wanted and has room (plan.go). Each broker
-// then removes the segments that no range needs, rewrites those of which less than half is needed, and joins small
-// ones (rewrite.go). While space is short, it rewrites sooner. It saves the catalog first, so a start
-// never finds a range whose segments it has removed.
+// In each round of cleaning, the master shortens the ranges to what is still wanted and has room (plan.go). It saves
+// the offsets first, so no crash takes back the commit for which a message has gone.
+//
+// Each broker then removes the segments that no range needs, rewrites those of which less than half is needed, and joins
+// small ones (rewrite.go). While space is short, it rewrites sooner. It saves the catalog first, so a start never finds a
+// range whose segments it has removed.
 //
 // # Holes
 //
@@ -50,6 +55,6 @@
 //
 // # Locks
 //
-// The order is: Segments.saving, Segments.committing, Segments.changing, the locks of the log. The mutexes of catalog
+// The order is: the turn to copy, Segments.saving, Segments.committing, Segments.changing, the locks of the log. The mutexes of catalog
 // and shelf are held only for moments, and no other lock is taken meanwhile.
 package retain

@@ -7,12 +7,9 @@ package retain
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/diskshare"
-	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/store/retention"
 )
@@ -32,13 +29,10 @@ func (r DiskRules) Stricter(old DiskRules) bool {
 // Percent returns the usage of the disk from which optional messages are removed.
 func (r DiskRules) Percent() int { return r.RefusePercent * 5 / 6 }
 
-// MayMove reports whether messages would move to segments with a value of holdUnreadMessages. It may block.
-func (s *Segments) MayMove(holdUnread bool) bool {
-	return s.inUse() || (holdUnread && s.d.Format.Possible(dataformat.Full))
-}
-
 // Forecast says from which offset on the wanted messages of each queue would outlive the log.
-type Forecast struct{ queues map[store.QueueName]*planned }
+type Forecast struct {
+	queues map[store.QueueName]*diskshare.Queue
+}
 
 // FirstKept returns the first offset of a queue that stays. inLog is the first that the log would keep. f may be nil.
 func (f *Forecast) FirstKept(name store.QueueName, inLog int64) int64 {
@@ -46,10 +40,10 @@ func (f *Forecast) FirstKept(name store.QueueName, inLog int64) int64 {
 		return inLog
 	}
 	q := f.queues[name]
-	if q.from > q.From {
-		return q.from
+	if q.Keep > q.From {
+		return q.Keep
 	}
-	return min(inLog, q.from)
+	return min(inLog, q.Keep)
 }
 
 // Forecast returns what would stay with a size limit in bytes and some rules. It returns nil if nothing would move, or if
@@ -65,27 +59,27 @@ func (s *Segments) Forecast(ctx context.Context, now time.Time, bytes int64, rul
 	if !rules.HoldUnread {
 		p.withoutHolds()
 	}
-	if disk, err := s.d.FS.Usage(s.d.Root); err == nil {
-		backlogs := p.backlogs()
-		claims := s.d.Disks.With(s.d.Root, s.claim(p.round, disk, slices.Collect(maps.Values(backlogs))))
-		p.capOptional(backlogs, diskshare.Judge(claims, disk, rules.RefusePercent, false).OptionalCap, rules.CleanForcibly)
+	if at, err := s.place(); err == nil {
+		claims := s.d.Disks.With(s.d.Root, s.claim(p.round, &at, p.sizes.Backlogs()))
+		p.sizes.FitDisk(diskshare.Judge(claims, at.log, rules.RefusePercent, false).Shares, rules.CleanForcibly)
 	}
 	p.fitSizeLimit(bytes)
-	f := &Forecast{queues: make(map[store.QueueName]*planned, len(p.queues))}
+	f := &Forecast{queues: make(map[store.QueueName]*diskshare.Queue, len(p.queues))}
 	for _, q := range p.queues {
-		f.queues[q.Queue] = q
+		f.queues[q.name] = q.Queue
 	}
 	return f
 }
 
 // withoutHolds leaves only the topics in a plan that have segments already, and makes their backlogs optional.
 func (p *plan) withoutHolds() {
-	hasSegments := map[string]bool{}
-	for _, topic := range p.s.catalog.topics() {
-		hasSegments[parentOf(topic)] = true
-	}
-	p.queues = slices.DeleteFunc(p.queues, func(q *planned) bool { return !hasSegments[q.Topic] })
-	for _, q := range p.queues {
-		q.Firm = q.End
+	hasSegments := p.s.topicsWithSegments()
+	all := p.queues
+	p.queues, p.sizes = nil, nil
+	for _, q := range all {
+		if hasSegments[q.Topic] && !q.Unclaimed {
+			q.Firm = q.End
+			p.add(q)
+		}
 	}
 }

@@ -3,30 +3,165 @@
 
 package retain
 
-// This file tells package hold what backlogs occupy.
+// This file measures what wanted messages take. It adds up their real sizes, because a sample can be wrong by any factor.
 
 import (
+	"maps"
+	"math"
+	"slices"
+	"sync"
+
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/diskshare"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/hold"
-	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/store"
 )
 
-// Moving implements hold.Segments. Unlike Moves, it does not raise the data format, and any goroutine may call it.
-func (s *Segments) Moving() bool {
-	switch {
-	case s.inUse():
-		return true
-	case !s.mayBegin():
-		return false
-	case s.d.Format.Allows(dataformat.V9):
-		return true
-	}
-	blockers, err := s.d.Format.Blockers(dataformat.V9)
-	return err == nil && len(blockers) == 0
+const (
+	// chunkOffsets is the number of queue offsets whose sizes are read and remembered together.
+	chunkOffsets = 1024
+	// pieceBytes is the size from which a piece takes no further message.
+	pieceBytes = 4 << 20
+	// surveyChunks limits the chunks that Measure reads for a queue.
+	surveyChunks = 64
+)
+
+// Measure implements hold.Segments. Unlike a plan, it estimates the rest of a long backlog that was not measured before.
+func (s *Segments) Measure(w hold.Want) func(from, end int64) int64 {
+	return s.measure(w, surveyChunks).Bytes
 }
 
-// Measure implements hold.Segments.
-func (s *Segments) Measure(w hold.Want) func(from, end int64) int64 {
-	p := &plan{s: s, st: s.store.Load()}
-	q := p.newQueue(w)
-	return func(from, end int64) int64 { return p.bytes(q, span{from, end}) }
+// measure returns a queue of which all wanted messages stay. It reads at most maxChunks chunks for each part.
+func (s *Segments) measure(w hold.Want, maxChunks int) *diskshare.Queue {
+	local := s.store.Load().Local()
+	q := &diskshare.Queue{Topic: w.Topic, Parts: w.Parts, Keep: w.From}
+	q.InLog, _ = local.Range(w.Queue.Topic, w.Queue.QueueID)
+	if r := s.catalog.get(w.Queue); !r.empty() {
+		q.Pieces = s.shelf.pieces(r.ID, span{w.From, min(w.End, q.InLog)})
+	}
+	log := logQueue{local, w.Queue, s.d.TopicSince(w.Queue.Topic), s.fileBytes}
+	for _, part := range []span{{w.From, w.Held}, {w.Held, w.Firm}, {w.Firm, w.End}} {
+		part.from = max(part.from, q.InLog)
+		q.Pieces = append(q.Pieces, s.sizes.pieces(log, part, maxChunks)...)
+	}
+	return q
+}
+
+// measureWhole is like measure, and estimates nothing.
+func (s *Segments) measureWhole(w hold.Want) *diskshare.Queue { return s.measure(w, math.MaxInt) }
+
+// logQueue is the part of a queue that is in the log.
+type logQueue struct {
+	local     *store.Local
+	name      store.QueueName
+	since     int64 // tells the queue from that of a deleted topic with the same name
+	fileBytes int64
+}
+
+// read returns the pieces of a span within a chunk. whole is false if some entries could not be read. They count as empty.
+func (q logQueue) read(rest span) (pieces []diskshare.Piece, whole bool) {
+	for _, e := range q.local.UncheckedEntries(q.name.Topic, q.name.QueueID, rest.from, int(rest.to-rest.from)) {
+		_, next := e.Offsets(rest.from)
+		from := rest.from
+		rest.from = min(next, rest.to)
+		if size := int64(e.Size); !e.Filler() && 0 < size && size <= q.fileBytes && from < rest.from {
+			file := e.PhysicalOffset - e.PhysicalOffset%q.fileBytes
+			if last := len(pieces) - 1; last < 0 || pieces[last].File != file || pieces[last].Bytes >= pieceBytes {
+				pieces = append(pieces, diskshare.Piece{From: from, File: file})
+			}
+			p := &pieces[len(pieces)-1]
+			p.To = rest.from
+			p.Bytes += size * (rest.from - from) / int64(e.Messages())
+		}
+		if rest.from == rest.to {
+			return pieces, true
+		}
+	}
+	return pieces, false
+}
+
+// logSizes remembers the pieces of whole chunks, so that each entry of a long backlog is read once. It is safe for
+// concurrent use. Only a master measures, and its queues never lose their newest messages.
+type logSizes struct {
+	mu       sync.Mutex
+	chunks   map[logQueue]map[int64][]diskshare.Piece // by the first offset of the chunk
+	logBegin int64                                    // is the argument of the last call of forgetBelow
+}
+
+// pieces returns the pieces of a span. After it has read maxChunks chunks, it estimates the rest as one piece.
+func (all *logSizes) pieces(q logQueue, whole span, maxChunks int) (pieces []diskshare.Piece) {
+	var bytes int64
+	for from := whole.from; from < whole.to; {
+		chunk := span{from, min(from-from%chunkOffsets+chunkOffsets, whole.to)}
+		found, known := all.get(q, chunk)
+		if !known && maxChunks == 0 {
+			average := bytes / (from - whole.from)
+			return append(pieces, diskshare.Piece{From: from, To: whole.to, Bytes: average * (whole.to - from)})
+		}
+		if !known {
+			maxChunks--
+			found, known = q.read(chunk)
+			if known {
+				all.put(q, chunk, found)
+			}
+		}
+		for _, p := range found {
+			bytes += p.Bytes
+		}
+		pieces = append(pieces, found...)
+		from = chunk.to
+	}
+	return pieces
+}
+
+func (all *logSizes) get(q logQueue, chunk span) ([]diskshare.Piece, bool) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	pieces, known := all.chunks[q][chunk.from]
+	return pieces, known && chunk.to-chunk.from == chunkOffsets
+}
+
+// put ignores a part of a chunk.
+func (all *logSizes) put(q logQueue, chunk span, pieces []diskshare.Piece) {
+	if chunk.to-chunk.from < chunkOffsets {
+		return
+	}
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if all.chunks == nil {
+		all.chunks = map[logQueue]map[int64][]diskshare.Piece{}
+	}
+	if all.chunks[q] == nil {
+		all.chunks[q] = map[int64][]diskshare.Piece{}
+	}
+	all.chunks[q][chunk.from] = pieces
+}
+
+// forgetBelow forgets the chunks that have left a log which begins at a physical offset.
+func (all *logSizes) forgetBelow(logBegin int64) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if logBegin == all.logBegin {
+		return
+	}
+	all.logBegin = logBegin
+	inLog := func(p diskshare.Piece) bool { return p.File >= logBegin }
+	for q, chunks := range all.chunks {
+		maps.DeleteFunc(chunks, func(_ int64, pieces []diskshare.Piece) bool { return !slices.ContainsFunc(pieces, inLog) })
+		if len(chunks) == 0 {
+			delete(all.chunks, q)
+		}
+	}
+}
+
+// pieces returns a piece for each block that a range has in a span.
+func (h *shelf) pieces(id int64, rest span) (pieces []diskshare.Piece) {
+	for _, b := range h.blocksFrom(id, rest.from) {
+		from, to := max(b.First, rest.from), min(b.Next, rest.to)
+		if from >= to {
+			break
+		}
+		pieces = append(pieces, diskshare.Piece{From: from, To: to, Bytes: b.bytesIn(from, to), File: diskshare.InSegment})
+		rest.from = to
+	}
+	return pieces
 }

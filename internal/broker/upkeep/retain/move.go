@@ -4,12 +4,16 @@
 package retain
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/diskshare"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/store/retention"
 )
@@ -21,40 +25,28 @@ const (
 	maxAttempts = 6
 )
 
+// MayMove reports whether a master moves wanted messages to segments, with a value of holdUnreadMessages. Otherwise they
+// keep their log file. It may block, because it asks whether the other brokers of the group can read segments.
+func (s *Segments) MayMove(holdUnread bool) bool {
+	return s.inUse() || (holdUnread && s.d.Format.Possible(dataformat.Full))
+}
+
 // Moves implements retention.Segments.
 func (s *Segments) Moves(end int64) bool {
-	switch {
-	case s.store.Load() == nil:
-		return false
-	case !s.leads.Load():
-		return s.MovedBelow() >= end
-	case s.inUse():
-		return true
+	if s.leads.Load() {
+		return s.MayMove(s.d.Config().Retention.HoldUnread)
 	}
-	return s.mayBegin() && (!s.rounds.formatRefused || s.requireFormat() == nil)
+	return s.store.Load() != nil && s.MovedBelow() >= end
 }
 
-// mayBegin reports whether the settings and the state of the upgrade allow the first range.
-func (s *Segments) mayBegin() bool {
-	return s.d.Config().Retention.HoldUnread && s.d.Format.Finished() >= dataformat.Full
-}
-
-// requireFormat raises the data format. That is done as late as possible, because no Java slave can join afterwards.
-func (s *Segments) requireFormat() error {
-	err := s.d.Format.Require(dataformat.Full)
-	if err != nil && !s.rounds.formatRefused {
-		s.d.Logger.Warn("wanted messages stay in the log, and keep all later messages there", "err", err)
-	}
-	s.rounds.formatRefused = err != nil
-	return err
-}
-
-// Urgent implements retention.Segments.
+// Urgent implements retention.Segments. A replica follows a master that moves early. No master does that with less than
+// three quarters of the usage at which it cleans.
 func (s *Segments) Urgent(end int64) bool {
 	if s.leads.Load() {
 		return s.rounds.urgent
 	}
-	return s.rounds.crowded && s.MovedBelow() >= end
+	_, clean, _ := s.d.Config().Retention.DiskLevels()
+	return s.Moves(end) && (s.rounds.crowded || s.store.Load().UsedPercent() > clean*3/4)
 }
 
 // Move implements retention.Segments.
@@ -66,8 +58,11 @@ func (s *Segments) Move(ctx context.Context, end int64, round *retention.Round) 
 		return nil
 	case !s.leads.Load():
 		err = s.moveAtReplica(ctx, end, round)
-	case s.Moves(end):
+	case round.Moves:
 		err = s.moveAtMaster(ctx, end, round)
+	}
+	if err == nil && s.leads.Load() {
+		err = s.saveOffsets()
 	}
 	if err != nil || !s.inUse() {
 		return err
@@ -79,6 +74,41 @@ func (s *Segments) Move(ctx context.Context, end int64, round *retention.Round) 
 	}
 	return nil
 }
+
+// saveOffsets is called at the master before messages go because groups have consumed them. Otherwise a crash or a failover
+// could take back the commits, and the groups would seem to have lost these messages.
+func (s *Segments) saveOffsets() error {
+	if err := s.d.State.FlushOffsets(); err != nil && !vfs.Exhausted(err) { // A full disk must not keep the messages.
+		return fmt.Errorf("save the consumer offsets: %w", err)
+	}
+	return nil
+}
+
+// beginCopy blocks until this broker has the turn to copy a log file to its disk. It keeps the turn until EndMove.
+func (s *Segments) beginCopy(ctx context.Context, round *retention.Round) error {
+	at, err := s.place()
+	for err == nil && s.rounds.turnAt == nil {
+		waiting, stop := context.WithTimeout(ctx, time.Second)
+		if s.d.Disks.BeginCopy(waiting, at.target.Device) {
+			s.rounds.turnAt = &at
+		}
+		stop()
+		round.MeasureDisks()
+		err = ctx.Err()
+	}
+	return err
+}
+
+// EndMove implements retention.Segments.
+func (s *Segments) EndMove() {
+	if at := s.rounds.turnAt; at != nil {
+		s.rounds.turnAt = nil
+		s.d.Disks.EndCopy(at.target.Device)
+	}
+}
+
+// Copying implements retention.Segments.
+func (s *Segments) Copying(device uint64) int64 { return s.d.Disks.Copying(device) }
 
 func (s *Segments) moveAtMaster(ctx context.Context, end int64, round *retention.Round) error {
 	for range maxAttempts {
@@ -100,18 +130,24 @@ func (s *Segments) moveStep(ctx context.Context, end int64, round *retention.Rou
 	if err != nil {
 		return false, err
 	}
-	ends, err := p.fileEnds(end)
-	if err != nil {
+	if err := p.beginMove(end); err != nil {
 		return false, err
 	}
-	wanted := slices.ContainsFunc(p.queues, func(q *planned) bool { return max(q.From, q.logLow) < ends[q.Queue] })
-	if wanted && s.requireFormat() != nil {
-		return false, retention.ErrNoMoves
+	wanted := slices.ContainsFunc(p.sizes, (*diskshare.Queue).WantsFile)
+	if wanted { // The format rises as late as possible, because no Java slave can join afterwards.
+		if err := s.d.Format.Require(dataformat.Full); err != nil {
+			return false, err
+		}
 	}
-	if err := p.fitMove(ends); err != nil {
-		return false, err
+	if p.sizes.ToCopy() > 0 {
+		if err := s.beginCopy(ctx, round); err != nil {
+			return false, err
+		}
 	}
-	changed, grows, err := p.ranges(ends, end)
+	if err := p.fitMove(); err != nil {
+		return false, cmp.Or(p.shorten(ctx), err)
+	}
+	changed, grows, err := p.ranges(end)
 	if err != nil {
 		return false, err
 	}
@@ -132,7 +168,12 @@ func (s *Segments) moveStep(ctx context.Context, end int64, round *retention.Rou
 	if grows || copied {
 		return false, nil
 	}
-	p.reportGivenUp(func(q *planned) span { return span{q.logLow, ends[q.Queue]} })
+	p.reportGivenUp(func(q planned) span {
+		if !q.WantsFile() {
+			return span{}
+		}
+		return span{q.InLog, q.FileEnd}
+	})
 	return true, nil
 }
 
@@ -154,7 +195,7 @@ func (s *Segments) moveAtReplica(ctx context.Context, end int64, round *retentio
 // same limits as a rule, and is about to decide the file.
 func (s *Segments) mayWaitForMaster(round *retention.Round) bool {
 	cfg := s.d.Config()
-	if !s.inUse() && !s.mayBegin() {
+	if !s.MayMove(cfg.Retention.HoldUnread) {
 		return false
 	}
 	log, derived := round.LogBytes()
@@ -185,19 +226,29 @@ func (s *Segments) inLogBelow(r Range, end int64) (span, error) {
 // copyFromLog writes segments with the messages of all ranges that only the log below a physical offset has. It reports
 // whether there were any.
 func (s *Segments) copyFromLog(ctx context.Context, end int64, round *retention.Round) (bool, error) {
-	return s.copyBelow(ctx, end, round, movePercent)
+	at, err := s.place()
+	if err != nil {
+		return s.copyBelow(ctx, end, round, movePercent)
+	}
+	return s.copyBelow(ctx, end, round, s.copyPercent(&at))
 }
 
 func (s *Segments) copyBelow(ctx context.Context, end int64, round *retention.Round, maxPercent int) (copied bool, err error) {
 	w := s.newWriter(maxPercent, func(g *segment) {
 		s.shelf.replace(nil, []*segment{g})
 		s.stats.moved.Add(g.size)
+		if at := s.rounds.turnAt; !at.away() {
+			s.d.Disks.Copied(s.d.Root, at.target.Device, g.size)
+		}
 		round.MeasureDisks()
 		copied = true
 	})
 	for _, r := range s.catalog.whole().Ranges { // In this order, a segment has few topics, so it is soon removed whole.
 		part, err := s.inLogBelow(r, end)
 		for _, missing := range s.shelf.missing(r.ID, part) {
+			if err == nil && s.rounds.turnAt == nil {
+				err = s.beginCopy(ctx, round)
+			}
 			if err == nil {
 				err = s.copySpan(ctx, w, r, missing)
 			}

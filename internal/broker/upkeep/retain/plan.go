@@ -13,30 +13,27 @@ import (
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/diskshare"
-	"github.com/goddard-mq/goddard/internal/broker/upkeep/hold"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/lost"
 	"github.com/goddard-mq/goddard/internal/observe/events"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/store/retention"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// plan says from which offset on the messages of each queue stay.
+// plan says from which offset on the messages of each queue stay. Package diskshare makes that decision.
 type plan struct {
 	s      *Segments
 	st     *store.Store
 	round  *retention.Round
-	queues []*planned
-	// overhead is the size of queues and key index for each byte of the log.
-	overhead float64
+	queues []planned
+	sizes  diskshare.Plan // has the same queues
 }
 
 // planned is a queue with wanted messages.
 type planned struct {
-	hold.Want
-	// from is the first offset that stays. It is above Want.From if space is short, and then cause says why.
-	from  int64
-	cause store.Cause
-	// logLow is the first offset in the log, and perMessage the estimated space that a message takes there.
-	logLow, perMessage int64
+	*diskshare.Queue
+	name  store.QueueName
+	whole bool // is hold.Want.Whole
 }
 
 // newPlan asks what is wanted, and fits it into the space. The caller has called beginPlan.
@@ -45,218 +42,116 @@ func (s *Segments) newPlan(ctx context.Context, round *retention.Round) (*plan, 
 	if err != nil {
 		return nil, err
 	}
-	p.fitDisk()
-	p.fitSizeLimit(s.d.Config().Retention.ReservedBytes)
+	cfg := &s.d.Config().Retention
+	verdict := s.judge(round, p.sizes.Backlogs())
+	p.sizes.FitDisk(verdict.Shares, cfg.CleanForcibly)
+	p.fitSizeLimit(cfg.ReservedBytes)
+	s.rounds.urgent = p.isUrgent(verdict)
 	return p, nil
 }
 
 // askWanted returns the plan that keeps all wanted messages.
 func (s *Segments) askWanted(ctx context.Context, round *retention.Round) (*plan, error) {
-	hasSegments := map[string]bool{}
-	for _, topic := range s.catalog.topics() {
-		hasSegments[parentOf(topic)] = true
-	}
-	wants, err := s.d.Wanted(ctx, round.Now, func(topic string) bool { return hasSegments[topic] })
+	hasSegments := s.topicsWithSegments()
+	wants, err := s.d.Holds.Wanted(ctx, round.Now, hasSegments)
 	if err != nil {
 		return nil, err
 	}
-	p := &plan{s: s, st: s.store.Load(), round: round, queues: make([]*planned, len(wants))}
-	log, derived := round.LogBytes()
-	p.overhead = float64(derivedOfMessages(log, derived)) / float64(max(log, 1))
-	for i, w := range wants {
-		p.queues[i] = p.newQueue(w)
+	p := &plan{s: s, st: s.store.Load(), round: round}
+	for _, w := range wants {
+		p.add(planned{s.measureWhole(w), w.Queue, w.Whole})
 	}
 	return p, nil
 }
 
-// newQueue returns a queue of which all wanted messages stay.
-func (p *plan) newQueue(w hold.Want) *planned {
-	q := &planned{Want: w, from: w.From}
-	q.logLow, _ = p.st.Local().Range(w.Queue.Topic, w.Queue.QueueID)
-	q.perMessage = int64((1 + p.overhead) * float64(p.sampleSize(q, span{max(w.From, q.logLow), w.End})))
-	return q
+func (p *plan) add(q planned) {
+	p.queues = append(p.queues, q)
+	p.sizes = append(p.sizes, q.Queue)
 }
 
-// derivedOfMessages returns the part of the size of queues and key index that counts towards the messages in the log.
-// Beside a short log, most of that size is fixed.
-func derivedOfMessages(log, derived int64) int64 { return min(derived, log/2) }
-
-// sizeSamples is the number of queue entries from which the size of the messages in the log is estimated.
-const sizeSamples = 16
-
-// sampleSize returns the average size of the messages in a span of the log.
-func (p *plan) sampleSize(q *planned, s span) int64 {
-	count := s.to - s.from
-	samples := min(count, sizeSamples)
-	var bytes, messages int64
-	for i := range samples {
-		from, to := s.from+count*i/samples, s.from+count*(i+1)/samples
-		for _, e := range p.st.Local().Entries(q.Queue.Topic, q.Queue.QueueID, from+i%(to-from), 1) { // Sizes may be periodic.
-			if !e.Filler() {
-				bytes += int64(e.Size)
-				messages += int64(e.Messages())
-			}
-		}
+// topicsWithSegments returns the topics that have a range, or whose lite topics have one.
+func (s *Segments) topicsWithSegments() map[string]bool {
+	topics := map[string]bool{}
+	for _, topic := range s.catalog.topics() {
+		topics[parentOf(topic)] = true
 	}
-	return bytes / max(messages, 1)
-}
-
-// bytes returns about how much local space a span of a queue takes.
-func (p *plan) bytes(q *planned, s span) int64 {
-	bytes := q.bytesInLog(s)
-	if r := p.s.catalog.get(q.Queue); !r.empty() {
-		bytes += p.s.shelf.bytesIn(r.ID, span{s.from, min(s.to, q.logLow)})
-	}
-	return bytes
-}
-
-func (q *planned) bytesInLog(s span) int64 { return max(s.to-max(s.from, q.logLow), 0) * q.perMessage }
-
-// backlogs returns the sizes of what stays, by topic.
-func (p *plan) backlogs() map[string]diskshare.Backlog {
-	all := map[string]diskshare.Backlog{}
-	for _, q := range p.queues {
-		b := all[q.Topic]
-		b.Topic = q.Topic
-		b.Optional += p.bytes(q, span{q.from, q.Firm})
-		b.Firm += p.bytes(q, span{max(q.from, q.Firm), q.End})
-		all[q.Topic] = b
-	}
-	return all
-}
-
-// giveUp moves the start of a queue forward, so that only a fraction of the messages below an offset stays.
-func (q *planned) giveUp(below int64, stays float64, cause store.Cause) {
-	if from := below - int64(float64(below-q.from)*stays); q.from < below && from > q.from {
-		q.from = from
-		q.cause = cause
-	}
-}
-
-// fitDisk gets the verdict for the disk, and gives up the oldest optional messages of the largest backlogs.
-func (p *plan) fitDisk() {
-	backlogs := p.backlogs()
-	verdict := p.s.judge(p.round, slices.Collect(maps.Values(backlogs)))
-	p.capOptional(backlogs, verdict.OptionalCap, p.s.d.Config().Retention.CleanForcibly)
-	var inLog int64
-	for _, q := range p.queues {
-		inLog += q.bytesInLog(span{q.Firm, q.End})
-	}
-	p.s.rounds.urgent = len(verdict.Refused) > 0 && inLog > verdict.Limit/urgentShare
-}
-
-// capOptional gives up the oldest optional messages of the backlogs in which these exceed a limit in bytes.
-func (p *plan) capOptional(backlogs map[string]diskshare.Backlog, limit int64, forcibly bool) {
-	for _, q := range p.queues {
-		if optional := backlogs[q.Topic].Optional; optional > limit {
-			q.giveUp(q.Firm, float64(limit)/float64(optional), store.CauseDisk)
-			if !forcibly {
-				q.from = min(q.from, q.Unexpired)
-			}
-		}
-	}
+	return topics
 }
 
 // urgentShare says when the firm backlogs in a log are too small to hurry: below this fraction of their limit.
 const urgentShare = 30
 
-// fitSizeLimit gives up the oldest messages of the largest backlogs while the store exceeds fileReservedBytes. The log
-// needs two files of that size. Optional messages go first.
+// isUrgent reports whether log files should go before the disk is full. Large backlogs free no space when they move, so
+// they must have left the log before other topics need the space behind them.
+func (p *plan) isUrgent(v *diskshare.Verdict) bool {
+	if len(v.Refused) > 0 && p.sizes.FirmInLog() > v.Limit/urgentShare {
+		return true
+	}
+	begin, end := p.st.LogRange()
+	growth := p.sizes.Growth(begin, end, p.s.fileBytes)
+	return growth > 0 && growth > p.s.rounds.headroom
+}
+
+// fitSizeLimit gives up messages while the store exceeds a value of fileReservedBytes. The log needs two files of that size.
 func (p *plan) fitSizeLimit(limit int64) {
-	cfg := p.s.d.Config()
-	log, derived := p.round.LogBytes()
-	if limit <= 0 || log+derived+p.s.Bytes() <= limit {
-		return
-	}
-	backlogs := p.backlogs()
-	var firm, optional []int64
-	var allFirm int64
-	for _, b := range backlogs {
-		firm = append(firm, b.Firm)
-		optional = append(optional, b.Optional)
-		allFirm += b.Firm
-	}
-	fixed := derived - derivedOfMessages(log, derived)
-	room := max(limit-fixed-2*cfg.LogFileBytes, 0)
-	optionalCap := diskshare.Cap(optional, max(room-allFirm, room/100*diskshare.SparedPercent))
-	for _, bytes := range optional {
-		room -= min(bytes, optionalCap)
-	}
-	firmCap := diskshare.Cap(firm, room)
-	for _, q := range p.queues {
-		switch b := backlogs[q.Topic]; {
-		case b.Firm > firmCap:
-			q.giveUp(q.Firm, 0, store.CauseSize)
-			q.giveUp(q.End, float64(firmCap)/float64(b.Firm), store.CauseSize)
-		case b.Optional > optionalCap:
-			q.giveUp(q.Firm, float64(optionalCap)/float64(b.Optional), store.CauseSize)
-		}
+	if p.s.exceeds(p.round, limit) {
+		log, derived := p.round.LogBytes()
+		fixed := max(derived-log/2, 0) // The rest of queues and key index goes with the log files.
+		p.sizes.FitSize(max(limit-fixed-2*p.s.fileBytes, 0))
 	}
 }
 
-// fitMove makes sure that the disk has room for the messages that must leave the log file. ends has the offset at
-// which each queue leaves that file. If the room is short, the largest optional parts are given up.
-func (p *plan) fitMove(ends map[store.QueueName]int64) error {
-	disk, err := p.s.d.FS.Usage(p.s.d.Root)
+// exceeds reports whether the store is larger than a value of fileReservedBytes.
+func (s *Segments) exceeds(round *retention.Round, limit int64) bool {
+	log, derived := round.LogBytes()
+	return limit > 0 && log+derived+s.Bytes() > limit
+}
+
+// beginMove finds out where each queue leaves the log file that ends at a physical offset.
+func (p *plan) beginMove(end int64) (err error) {
+	for _, q := range p.queues {
+		if q.FileEnd, err = p.st.Local().OffsetAt(q.name.Topic, q.name.QueueID, end); err != nil {
+			return err
+		}
+		q.Copied = q.FileEnd
+		inFile := span{max(q.Keep, q.InLog), q.FileEnd}
+		if missing := p.s.shelf.missing(p.s.catalog.get(q.name).ID, inFile); len(missing) > 0 {
+			q.Copied = missing[0].from
+		}
+	}
+	p.sizes.BeginMove()
+	return nil
+}
+
+// fitMove returns an error unless the disk for segments has room for the messages that must leave the log file. If the
+// log needs the space, fitMove first gives up as many optional messages as are missing. Those in segments make room only
+// in the next round.
+func (p *plan) fitMove() error {
+	at, err := p.s.place()
 	if err != nil {
 		return nil // The move itself will show it.
 	}
-	optional := map[string]int64{}
-	var needed int64
-	for _, q := range p.queues {
-		r := p.s.catalog.get(q.Queue)
-		for _, part := range p.s.shelf.missing(r.ID, span{max(q.from, q.logLow), ends[q.Queue]}) {
-			needed += q.bytesInLog(part)
-			if q.Firm > part.from {
-				optional[q.Topic] += q.bytesInLog(span{part.from, min(part.to, q.Firm)})
-			}
-		}
-	}
-	room := roomBelow(disk, movePercent)
-	if needed <= room {
-		return nil
-	}
-	givenUp := map[string]bool{}
-	largestFirst := func(a, b string) int { return cmp.Compare(optional[b], optional[a]) }
-	for _, topic := range slices.SortedFunc(maps.Keys(optional), largestFirst) {
-		if needed > room {
-			givenUp[topic] = true
-			needed -= optional[topic]
-		}
-	}
+	room := max(roomBelow(at.target, p.s.copyPercent(&at)), 0)
 	cfg := &p.s.d.Config().Retention
-	if needed > room || !cfg.CleanForcibly {
-		return noRoom(disk, needed)
+	_, clean, _ := cfg.DiskLevels()
+	pressed := retention.UsedPercent(&at.log) > clean || p.round.ReplicasFull || p.s.exceeds(p.round, cfg.ReservedBytes)
+	if missing := p.sizes.ToCopy() - room; missing > 0 && pressed && cfg.CleanForcibly {
+		p.sizes.MakeRoom(missing)
 	}
-	for _, q := range p.queues {
-		if givenUp[q.Topic] {
-			q.giveUp(min(q.Firm, ends[q.Queue]), 0, store.CauseDisk)
-		}
+	if needed := p.sizes.ToCopy(); needed > room {
+		return noRoom(&at, needed)
 	}
 	return nil
 }
 
-// fileEnds returns the offset at which each queue leaves the log file that ends at a physical offset.
-func (p *plan) fileEnds(end int64) (map[store.QueueName]int64, error) {
-	ends := make(map[store.QueueName]int64, len(p.queues))
-	for _, q := range p.queues {
-		offset, err := p.st.Local().OffsetAt(q.Queue.Topic, q.Queue.QueueID, end)
-		if err != nil {
-			return nil, err
-		}
-		ends[q.Queue] = offset
-	}
-	return ends, nil
-}
-
-// ranges returns the ranges that must change. They reach up to ends, which are the offsets at the physical offset end.
-// Without a log file to move, ends is nil, and ranges only shrink. grows reports whether one gains messages.
-func (p *plan) ranges(ends map[store.QueueName]int64, end int64) (changed []Range, grows bool, err error) {
+// ranges returns the ranges that must change. They reach up to the end of the log file that is to be removed, which is the
+// physical offset end. If that is 0, ranges only shrink. grows reports whether one gains messages.
+func (p *plan) ranges(end int64) (changed []Range, grows bool, err error) {
 	wanted := make(map[store.QueueName]bool, len(p.queues))
 	for _, q := range p.queues {
-		wanted[q.Queue] = true
-		old := p.s.catalog.get(q.Queue)
-		r, err := p.rangeOf(q, old, ends[q.Queue], end)
+		wanted[q.name] = true
+		old := p.s.catalog.get(q.name)
+		r, err := p.rangeOf(q, old, end)
 		if err != nil {
 			return nil, false, err
 		}
@@ -276,36 +171,39 @@ func (p *plan) ranges(ends map[store.QueueName]int64, end int64) (changed []Rang
 	return changed, grows, nil
 }
 
-// rangeOf returns the range that a queue must have. It leaves the log file at the offset next, and the file ends at the
-// physical offset end. Both are 0 without a file.
-func (p *plan) rangeOf(q *planned, old Range, next, end int64) (r Range, err error) {
+// rangeOf returns the range that a queue must have. end is as for ranges.
+func (p *plan) rangeOf(q planned, old Range, end int64) (r Range, err error) {
+	var next int64
+	if end > 0 {
+		next = q.FileEnd
+	}
 	r = old
 	if old.Next > q.End { // The queue has begun again, so the range is that of a deleted topic.
 		r = Range{}
 	}
 	r = p.s.upToLog(r)
-	if hidden := p.st.HiddenInQueue(q.Queue.Topic, q.Queue.QueueID); !r.empty() && hidden > r.Begin {
+	if hidden := p.st.HiddenInQueue(q.name.Topic, q.name.QueueID); !r.empty() && hidden > r.Begin {
 		if r.First, err = p.s.seek(r, p.s.outsideLog(r), 0, hidden); err != nil {
 			return r, err
 		}
 		r.Begin = hidden
 	}
-	lowest := q.logLow
+	lowest := q.InLog
 	if !r.empty() && (r.First < lowest || end == 0) {
 		lowest = r.First
 	}
-	first := max(q.from, lowest)
+	first := max(q.Keep, lowest)
 	if first >= max(r.Next, next) {
 		return Range{}, nil
 	}
 	if r.empty() || first >= r.Next {
-		r = Range{Topic: q.Queue.Topic, Queue: q.Queue.QueueID, ID: 1 + rand.Int64N(maxID)}
+		r = Range{Topic: q.name.Topic, Queue: q.name.QueueID, ID: 1 + rand.Int64N(maxID)}
 	}
 	if r.empty() || first < r.First {
-		r.Begin = p.positionOf(q.Queue, first)
+		r.Begin = p.positionOf(q.name, first)
 	}
 	r.First = first
-	r.Whole = q.Whole
+	r.Whole = q.whole
 	if next > r.Next {
 		r.Next = next
 		r.End = end
@@ -325,7 +223,8 @@ func (p *plan) positionOf(q store.QueueName, offset int64) int64 {
 // maxID keeps the ids of ranges exact in programs that read JSON numbers as floating point.
 const maxID = 1<<53 - 1
 
-// confirm leaves out the changes that would remove messages which have become wanted during the plan, as by a reset.
+// confirm makes sure that the changes remove messages only on a stored fact. It saves the offsets that the plan has seen.
+// It then leaves out the changes that would remove messages which have become wanted during the plan, as by a reset.
 func (p *plan) confirm(ctx context.Context, changed []Range) ([]Range, error) {
 	topics := map[string]bool{}
 	for _, r := range changed {
@@ -336,7 +235,10 @@ func (p *plan) confirm(ctx context.Context, changed []Range) ([]Range, error) {
 	if len(topics) == 0 {
 		return changed, nil
 	}
-	wants, err := p.s.d.WantedIn(ctx, p.round.Now, topics)
+	if err := p.s.saveOffsets(); err != nil {
+		return nil, err
+	}
+	wants, err := p.s.d.Holds.WantedIn(ctx, p.round.Now, topics)
 	if err != nil {
 		return nil, err
 	}
@@ -347,14 +249,23 @@ func (p *plan) confirm(ctx context.Context, changed []Range) ([]Range, error) {
 		}
 	}
 	for _, q := range p.queues {
-		if from, ok := lowered[q.Queue]; ok && from >= q.From {
-			delete(lowered, q.Queue)
+		if from, ok := lowered[q.name]; ok && from >= q.From {
+			delete(lowered, q.name)
 		}
 	}
 	return slices.DeleteFunc(changed, func(r Range) bool {
 		_, ok := lowered[r.name()]
 		return ok
 	}), nil
+}
+
+// shorten makes the ranges begin with the first message that stays.
+func (p *plan) shorten(ctx context.Context) error {
+	changed, _, err := p.ranges(0)
+	if err != nil {
+		return err
+	}
+	return p.apply(ctx, changed)
 }
 
 // apply commits changed ranges, and reports the messages that leave the segments.
@@ -375,11 +286,13 @@ func (p *plan) apply(ctx context.Context, changed []Range) error {
 	}
 	causes := map[store.QueueName]store.Cause{}
 	for _, q := range p.queues {
-		causes[q.Queue] = q.cause
+		causes[q.name] = q.Cause
 	}
 	removals := map[store.Cause][]store.Removal{}
+	removed := map[store.QueueName]span{}
 	for i, r := range changed {
 		if low, _ := p.st.QueueRange(r.Topic, r.Queue); low > before[i] {
+			removed[r.name()] = span{before[i], low}
 			why := cmp.Or(causes[r.name()], p.causeOfRemoval(r.Topic, oldest[i]))
 			removals[why] = append(removals[why], store.Removal{Topic: r.Topic, QueueID: r.Queue, From: before[i], To: low})
 		}
@@ -387,7 +300,7 @@ func (p *plan) apply(ctx context.Context, changed []Range) error {
 	for why, list := range removals {
 		p.round.Removed(list, why)
 	}
-	p.reportGivenUp(func(q *planned) span { return span{q.From, q.logLow} })
+	p.reportGivenUp(func(q planned) span { return removed[q.name] })
 	return nil
 }
 
@@ -406,22 +319,34 @@ func (p *plan) causeOfRemoval(topic string, oldest int64) store.Cause {
 // maxLoggedTopics is the number of topics for which one plan logs an event.
 const maxLoggedTopics = 50
 
-// reportGivenUp logs the wanted messages that were given up in the given part of each queue.
-func (p *plan) reportGivenUp(removed func(*planned) span) {
-	lost := map[string]int64{}
+// reportGivenUp reports the messages that were given up in the given part of each queue. All of them cause an event, and
+// those that were not spare count as lost.
+func (p *plan) reportGivenUp(removed func(planned) span) {
+	counts := map[string]int64{}
 	causes := map[string]store.Cause{}
+	losses := map[protocol.LostBy][]lost.Part{}
 	for _, q := range p.queues {
 		part := removed(q)
-		if n := min(q.from, part.to) - max(q.From, part.from); n > 0 {
-			lost[q.Topic] += n
-			causes[q.Topic] = q.cause
+		part = span{max(part.from, q.From), min(part.to, q.Keep)}
+		if part.from >= part.to {
+			continue
+		}
+		counts[q.Topic] += part.to - part.from
+		causes[q.Topic] = q.Cause
+		if from := max(part.from, q.Held); from < part.to {
+			by, _ := lost.Cause(q.Cause)
+			removal := store.Removal{Topic: q.name.Topic, QueueID: q.name.QueueID, From: from, To: part.to}
+			losses[by] = append(losses[by], lost.Part{Removal: removal, Firm: q.Firm, Whole: q.whole})
 		}
 	}
-	largestFirst := func(a, b string) int { return cmp.Or(cmp.Compare(lost[b], lost[a]), cmp.Compare(a, b)) }
-	topics := slices.SortedFunc(maps.Keys(lost), largestFirst)
+	for by, parts := range losses {
+		p.s.d.Lost.Record(by, parts...)
+	}
+	largestFirst := func(a, b string) int { return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a, b)) }
+	topics := slices.SortedFunc(maps.Keys(counts), largestFirst)
 	for _, topic := range topics[:min(len(topics), maxLoggedTopics)] {
 		p.s.d.Logger.Warn("wanted messages were removed for lack of space",
-			"topic", topic, "messages", lost[topic], "cause", causes[topic], events.Deletion.Attr())
+			"topic", topic, "messages", counts[topic], "cause", causes[topic], events.Deletion.Attr())
 	}
 	if more := len(topics) - maxLoggedTopics; more > 0 {
 		p.s.d.Logger.Warn("more topics lost wanted messages than are logged", "count", more)

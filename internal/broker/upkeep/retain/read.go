@@ -175,7 +175,7 @@ func (s *Segments) eachWithHash(g *segment, hash uint32, use func(e *entry)) err
 			numbers = append(numbers, n)
 		}
 	case err != nil:
-		return fmt.Errorf("read the segment %s: %w", s.shelf.path(g.number), err)
+		return fmt.Errorf("read the segment %s: %w", g.path, err)
 	}
 	for _, n := range numbers {
 		b := &g.blocks[n]

@@ -125,7 +125,7 @@ func (s *Segments) freeSpace(ctx context.Context, round *retention.Round) error 
 // shortSpace returns the size limit or the size of the disk, if the store is about to exceed it, and otherwise 0.
 func (s *Segments) shortSpace(round *retention.Round) int64 {
 	cfg := &s.d.Config().Retention
-	if log, derived := round.LogBytes(); cfg.ReservedBytes > 0 && log+derived+s.Bytes() > cfg.ReservedBytes {
+	if s.exceeds(round, cfg.ReservedBytes) {
 		return cfg.ReservedBytes
 	}
 	st := s.store.Load()

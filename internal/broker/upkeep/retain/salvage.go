@@ -21,12 +21,19 @@ import (
 func (s *Segments) recoverFiles() {
 	// A replica that cannot continue its log has set its segments aside since their indexes were read.
 	s.shelf.replace(s.deletedSegments(), nil)
-	entries, _ := s.d.FS.ReadDir(s.shelf.dir) // Open has reported an error.
+	for _, dir := range s.shelf.dirs {
+		s.salvageAll(dir)
+	}
+}
+
+// salvageAll salvages the segments in a directory whose index is damaged.
+func (s *Segments) salvageAll(dir string) {
+	entries, _ := s.d.FS.ReadDir(dir) // Open has reported an error.
 	for _, e := range entries {
 		if !strings.HasSuffix(e.Name(), damagedSuffix) {
 			continue
 		}
-		path := filepath.Join(s.shelf.dir, e.Name())
+		path := filepath.Join(dir, e.Name())
 		switch count, err := s.salvage(path); {
 		case err != nil:
 			s.d.Logger.Error("cannot save the intact messages of a damaged segment", "file", path, "err", err)

@@ -6,7 +6,6 @@ package retain
 import (
 	"context"
 	"log/slog"
-	"path/filepath"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -28,7 +27,7 @@ import (
 const (
 	// Kind identifies the state records with changes of the catalog.
 	Kind = "segments"
-	// Dir is the directory of the segments in the root of a store.
+	// Dir is the directory of the segments, in the root of a store or in a directory of its log.
 	Dir = store.SegmentsDir
 	// CatalogFile is the name of the catalog in the config directory.
 	CatalogFile = segmentfile.CatalogName
@@ -44,6 +43,7 @@ type Deps struct {
 	SegmentBytes func() int64
 	State        *state.State
 	Format       *dataformat.Gate
+	Holds        *hold.Service
 	Disks        *diskshare.Ledger
 	Lost         *lost.Ledger
 	// TopicExists reports whether the broker has a topic or a lite topic.
@@ -52,10 +52,6 @@ type Deps struct {
 	TopicRetention func(name string) time.Duration
 	// TopicSince returns the physical offset below which messages belong to an earlier topic with the same name.
 	TopicSince func(name string) int64
-	// Wanted is hold.Service.Wanted.
-	Wanted func(ctx context.Context, now time.Time, hasSegments func(topic string) bool) ([]hold.Want, error)
-	// WantedIn is hold.Service.WantedIn.
-	WantedIn func(ctx context.Context, now time.Time, topics map[string]bool) ([]hold.Want, error)
 	// Others returns the other brokers of the group, as far as a master can ask them.
 	Others func(context.Context) ([]compact.Master, error)
 	// MasterBegin is hold.Parts.MasterBegin.
@@ -67,16 +63,18 @@ type Deps struct {
 // Segments holds the moved messages of a broker, and implements retention.Segments. The broker makes its calls in this
 // order: Open, store.Open, and the callbacks of Component.
 type Segments struct {
-	d       Deps
-	store   atomic.Pointer[store.Store] // is nil until the component is opened
-	catalog catalog
-	pager   versioned.Pager
-	shelf   *shelf
-	holes   holes
-	recent  recentBlocks
-	verdict atomic.Pointer[diskshare.Verdict]
-	others  atomic.Pointer[diskshare.Claim] // is the sum of the claims of the other brokers on the disk
-	stats   stats
+	d         Deps
+	fileBytes int64                       // is the size of a log file
+	store     atomic.Pointer[store.Store] // is nil until the component is opened
+	catalog   catalog
+	pager     versioned.Pager
+	shelf     *shelf
+	holes     holes
+	recent    recentBlocks
+	verdict   atomic.Pointer[diskshare.Verdict]
+	shared    atomic.Int64 // is the result of SharedBytes
+	sizes     logSizes
+	stats     stats
 
 	leads atomic.Bool
 	// master is the broker from which a slave fetches. It is nil until the slave has the catalog and the log of that master.
@@ -108,14 +106,14 @@ type stats struct{ moved, rewritten, fetched, damaged atomic.Int64 }
 
 // Open reads the catalog and the indexes of the segments.
 func Open(d Deps) (*Segments, error) {
-	s := &Segments{d: d}
+	s := &Segments{d: d, fileBytes: d.Config().LogFileBytes}
 	s.holes.wake = make(chan struct{}, 1)
-	s.verdict.Store(&diskshare.Verdict{OptionalCap: diskshare.Unlimited})
+	s.verdict.Store(&diskshare.Verdict{Shares: diskshare.AllStays})
 	if err := s.load(); err != nil {
 		return nil, err
 	}
 	var err error
-	s.shelf, err = openShelf(d.FS, filepath.Join(d.Root, Dir), d.Logger)
+	s.shelf, err = openShelf(d.FS, d.Config().SegmentDirs(), d.Logger)
 	return s, err
 }
 
@@ -163,13 +161,7 @@ func (s *Segments) close() error {
 func (s *Segments) Bytes() int64 { return s.shelf.bytes.Load() }
 
 // SharedBytes implements retention.Segments.
-func (s *Segments) SharedBytes() int64 {
-	others := s.others.Load()
-	if others == nil || others.Segments+s.Bytes() == 0 {
-		return s.Bytes()
-	}
-	return others.Bytes + s.Bytes()
-}
+func (s *Segments) SharedBytes() int64 { return s.shared.Load() }
 
 // MovedBelow implements retention.Segments.
 func (s *Segments) MovedBelow() int64 { return s.catalog.decided.Load() }

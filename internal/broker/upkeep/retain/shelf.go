@@ -29,7 +29,9 @@ import (
 // segment is the index of a file in memory. It is never modified.
 type segment struct {
 	number      int64
+	path        string
 	size        int64
+	recordBytes int64 // is the part of size that the blocks of records take
 	digest      string
 	first, last int64 // are the lowest and the highest physical offset of its records
 	blocks      []block
@@ -55,13 +57,14 @@ func (b *block) bytesIn(from, to int64) int64 {
 	return max(int64(float64(b.at.Size)*float64(count)/float64(b.Next-b.First)), 1)
 }
 
-func newSegment(number, size int64, x *index) *segment {
-	g := &segment{number: number, size: size, first: math.MaxInt64, last: -1, buckets: x.Buckets, topics: map[string]bool{}}
+func newSegment(number int64, path string, size int64, x *index) *segment {
+	g := &segment{number: number, path: path, size: size, first: math.MaxInt64, last: -1, buckets: x.Buckets, topics: map[string]bool{}}
 	g.digest = x.Digest()
 	g.blocks = make([]block, len(x.Blocks))
 	for i, b := range x.Blocks {
 		at := x.Positions[i]
 		g.blocks[i] = block{Run: b.Run, segment: g, owner: &x.Owners[b.Run.Queue], at: b.At, positions: at}
+		g.recordBytes += b.At.Size
 		if at.First >= 0 {
 			g.first = min(g.first, at.First)
 			g.last = max(g.last, at.Last)
@@ -84,7 +87,7 @@ func parentOf(topic string) string {
 // shelf holds the segments of a broker. It is safe for concurrent use.
 type shelf struct {
 	fs      vfs.FS
-	dir     string
+	dirs    []string // are the directories that can have segments
 	bytes   atomic.Int64
 	number  atomic.Int64 // is the highest number that a file has had
 	version atomic.Int64 // counts the changes
@@ -101,14 +104,25 @@ const (
 	damagedSuffix = segmentfile.DamagedSuffix
 )
 
-// openShelf reads the indexes of all segments in a directory, which need not exist.
-func openShelf(fsys vfs.FS, dir string, logger *slog.Logger) (*shelf, error) {
-	h := &shelf{fs: fsys, dir: dir, segments: map[int64]*segment{}, byRange: map[int64][]*block{}}
-	entries, err := fsys.ReadDir(dir)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("list the segments: %w", err)
+// openShelf reads the indexes of all segments in some directories, which need not exist.
+func openShelf(fsys vfs.FS, dirs []string, logger *slog.Logger) (*shelf, error) {
+	h := &shelf{fs: fsys, dirs: dirs, segments: map[int64]*segment{}, byRange: map[int64][]*block{}}
+	found := map[int64]*segment{}
+	for _, dir := range dirs {
+		if err := h.loadAll(dir, logger, found); err != nil {
+			return nil, err
+		}
 	}
-	var found []*segment
+	h.replace(nil, slices.Collect(maps.Values(found)))
+	return h, nil
+}
+
+// loadAll adds the segments in a directory to found.
+func (h *shelf) loadAll(dir string, logger *slog.Logger, found map[int64]*segment) error {
+	entries, err := h.fs.ReadDir(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("list the segments: %w", err)
+	}
 	for _, e := range entries {
 		digits, suffix, _ := strings.Cut(e.Name(), ".")
 		number, ok := segmentfile.ParseName(digits)
@@ -118,39 +132,37 @@ func openShelf(fsys vfs.FS, dir string, logger *slog.Logger) (*shelf, error) {
 		h.number.Store(max(h.number.Load(), number))
 		path := filepath.Join(dir, e.Name())
 		if "."+suffix == tempSuffix {
-			_ = fsys.Remove(path) // It only takes space.
+			_ = h.fs.Remove(path) // It only takes space.
 		}
 		if suffix != "" {
 			continue
 		}
-		g, err := h.load(number)
+		if found[number] != nil { // A restore, or a change of the log's directories, has brought two files together.
+			number = h.number.Add(1)
+		}
+		g, err := h.load(number, path)
 		switch {
 		case isDamage(err):
 			logger.Error("the index of a segment is damaged; its messages are fetched if another broker has them",
 				"file", path+damagedSuffix, "err", err, events.Health.Attr())
-			_ = fsys.Rename(path, path+damagedSuffix) // Otherwise the next start reports it again.
+			_ = h.fs.Rename(path, path+damagedSuffix) // Otherwise the next start reports it again.
 		case err != nil:
-			return nil, fmt.Errorf("read the segment %s: %w", path, err)
+			return fmt.Errorf("read the segment %s: %w", path, err)
 		default:
-			found = append(found, g)
+			found[number] = g
 		}
 	}
-	h.replace(nil, found)
-	return h, nil
+	return nil
 }
 
 // isDamage reports whether the error of a read is permanent.
 func isDamage(err error) bool { return segmentfile.IsDamage(err) }
 
-func (h *shelf) path(number int64) string {
-	return filepath.Join(h.dir, segmentfile.Name(number))
-}
-
-func (h *shelf) load(number int64) (g *segment, err error) {
-	err = segmentfile.Use(h.fs, h.path(number), func(r segmentfile.Reader) error {
+func (h *shelf) load(number int64, path string) (g *segment, err error) {
+	err = segmentfile.Use(h.fs, path, func(r segmentfile.Reader) error {
 		x, err := r.Index()
 		if err == nil {
-			g = newSegment(number, r.Size, x)
+			g = newSegment(number, path, r.Size, x)
 		}
 		return err
 	})
@@ -159,7 +171,7 @@ func (h *shelf) load(number int64) (g *segment, err error) {
 
 // read returns the content of a block of a segment.
 func (h *shelf) read(g *segment, at archive.Span) (content []byte, err error) {
-	err = segmentfile.Use(h.fs, h.path(g.number), func(r segmentfile.Reader) error {
+	err = segmentfile.Use(h.fs, g.path, func(r segmentfile.Reader) error {
 		content, err = r.Block(at)
 		return err
 	})
@@ -167,10 +179,10 @@ func (h *shelf) read(g *segment, at archive.Span) (content []byte, err error) {
 }
 
 // write stores a segment durably. The caller then passes it to replace.
-func (h *shelf) write(content []byte, x *index) (*segment, error) {
+func (h *shelf) write(dir string, content []byte, x *index) (*segment, error) {
 	number := h.number.Add(1)
-	path := h.path(number)
-	err := vfs.CreateDir(h.fs, h.dir)
+	path := filepath.Join(dir, segmentfile.Name(number))
+	err := vfs.CreateDir(h.fs, dir)
 	if err == nil {
 		err = vfs.ReplaceFile(h.fs, path, content)
 	}
@@ -179,7 +191,7 @@ func (h *shelf) write(content []byte, x *index) (*segment, error) {
 		_ = h.fs.Remove(path)
 		return nil, fmt.Errorf("write the segment %s: %w", path, err)
 	}
-	return newSegment(number, int64(len(content)), x), nil
+	return newSegment(number, path, int64(len(content)), x), nil
 }
 
 // replace changes which segments are in use, in one step. It does not touch the files.
@@ -260,12 +272,17 @@ func (h *shelf) remove(old []*segment) error {
 	}
 	h.replace(old, nil)
 	var errs []error
+	dirs := map[string]bool{}
 	for _, g := range old {
-		if err := h.fs.Remove(h.path(g.number)); !errors.Is(err, fs.ErrNotExist) {
+		dirs[filepath.Dir(g.path)] = true
+		if err := h.fs.Remove(g.path); !errors.Is(err, fs.ErrNotExist) {
 			errs = append(errs, err)
 		}
 	}
-	return errors.Join(append(errs, h.fs.SyncDir(h.dir))...)
+	for dir := range dirs {
+		errs = append(errs, h.fs.SyncDir(dir))
+	}
+	return errors.Join(errs...)
 }
 
 // discard takes a damaged block out of use. It reports false if the block was not in use.

@@ -26,17 +26,18 @@ import (
 // rounds is what one round of cleaning remembers for the next.
 type rounds struct {
 	nextPlan time.Time
-	// formatRefused is true if another broker of the group has kept the data format from rising at the last attempt.
-	formatRefused bool
-	// crowded is true if the firm backlogs on the disk have reached their limit. urgent is true if a master also has
-	// many of them in its log.
+	// crowded is true if the firm backlogs on the disk have reached their limit. urgent is the result of plan.isUrgent.
 	crowded, urgent bool
-	logRemoved      bool // is true if a log file may have gone since the last search for holes
+	// headroom is this broker's share of the free space below the level at which the disk is cleaned.
+	headroom int64
+	// turnAt is the place for which this broker has the turn to copy a log file, or nil.
+	turnAt     *place
+	logRemoved bool // is true if a log file may have gone since the last search for holes
 	// replicaDisk is the estimated size of the replicas' disks, which are smaller than the master's. They were last full
 	// at replicasFullAt.
 	replicaDisk    int64
 	replicasFullAt time.Time
-	// recorded is the size of the firm and of the optional backlogs in the last usage that the master has recorded.
+	// recorded is the sum of the backlogs in the last usage that the master has recorded.
 	recorded diskshare.Backlog
 
 	// checked is the sum of the versions of catalog and shelf when there was last nothing to rewrite.
@@ -66,6 +67,8 @@ func (s *Segments) Tidy(ctx context.Context, round *retention.Round) {
 		return
 	}
 	r := &s.rounds
+	logBegin, _ := s.store.Load().LogRange()
+	s.sizes.forgetBelow(logBegin)
 	if r.logRemoved {
 		r.logRemoved = false
 		s.findHoles()
@@ -75,7 +78,11 @@ func (s *Segments) Tidy(ctx context.Context, round *retention.Round) {
 	} else {
 		s.judge(round, s.recordedBacklogs())
 	}
-	if err := s.freeSpace(ctx, round); err != nil && ctx.Err() == nil {
+	err := s.freeSpace(ctx, round)
+	if err == nil && s.inUse() && (s.leads.Load() || s.master.Load() != nil) {
+		err = s.relocate(ctx, round)
+	}
+	if err != nil && ctx.Err() == nil {
 		r.rewriteFault.FailedBecause(s.d.Logger, slog.LevelWarn, "cannot free the space of segments, retrying", err)
 	}
 }
@@ -91,7 +98,7 @@ func (s *Segments) recordedBacklogs() []diskshare.Backlog {
 func (s *Segments) shorten(ctx context.Context, round *retention.Round) {
 	r := &s.rounds
 	roomy := s.store.Load().UsedPercent() < watchPercent && !round.ReplicasFull && r.replicaDisk == 0
-	if !s.inUse() && (!s.mayBegin() || roomy) {
+	if (roomy && !s.inUse()) || !s.MayMove(s.d.Config().Retention.HoldUnread) {
 		r.urgent = false
 		s.judge(round, nil)
 		return
@@ -102,7 +109,6 @@ func (s *Segments) shorten(ctx context.Context, round *retention.Round) {
 	endPlan, err := s.beginPlan()
 	defer endPlan()
 	var p *plan
-	var changed []Range
 	if err == nil {
 		began := time.Now()
 		p, err = s.newPlan(ctx, round)
@@ -113,10 +119,7 @@ func (s *Segments) shorten(ctx context.Context, round *retention.Round) {
 		r.nextPlan = time.Now().Add(rest)
 	}
 	if err == nil {
-		changed, _, err = p.ranges(nil, 0)
-	}
-	if err == nil {
-		err = p.apply(ctx, changed)
+		err = p.shorten(ctx)
 	}
 	if err != nil && ctx.Err() == nil && !errors.Is(err, hold.ErrNotKnown) {
 		r.planFault.FailedBecause(s.d.Logger, slog.LevelWarn, "cannot remove the messages from segments that are no longer wanted, retrying", err)
@@ -126,23 +129,33 @@ func (s *Segments) shorten(ctx context.Context, round *retention.Round) {
 // judge posts the backlogs of this broker, and returns the verdict for its disk.
 func (s *Segments) judge(round *retention.Round, backlogs []diskshare.Backlog) *diskshare.Verdict {
 	cfg := s.d.Config()
-	disk, err := s.d.FS.Usage(s.d.Root)
+	at, err := s.place()
 	if err != nil { // The store reports that.
 		return s.Verdict()
 	}
-	claim := s.claim(round, disk, backlogs)
-	_, _, refuse := cfg.Retention.DiskLevels()
+	claim := s.claim(round, &at, backlogs)
 	claims := s.d.Disks.Post(s.d.Root, claim)
-	s.others.Store(sumWithout(claims, claim))
-	v := diskshare.Judge(claims, s.smallestDisk(round, disk, claims), refuse, s.rounds.crowded)
+	var all diskshare.Claim
+	for _, c := range claims {
+		all.Bytes += c.Bytes
+		all.Segments += c.Segments
+	}
+	s.shared.Store(0)
+	if all.Segments > 0 {
+		s.shared.Store(all.Bytes - claim.Bytes + claim.Segments)
+	}
+	_, clean, refuse := cfg.Retention.DiskLevels()
+	disk := s.smallestDisk(round, at.log, all.Bytes)
+	s.rounds.headroom = int64(float64(roomBelow(disk, clean)) * float64(claim.Bytes) / float64(max(all.Bytes, 1)))
+	v := diskshare.Judge(claims, disk, refuse, s.rounds.crowded)
 	s.rounds.crowded = len(v.Refused) > 0
 	// Where messages cannot move, a refusal of single topics would not help the others.
-	if !s.leads.Load() || !s.mayBegin() || (len(v.Refused) > 0 && s.requireFormat() != nil) {
+	if s.rounds.crowded && !(s.leads.Load() && cfg.Retention.HoldUnread && s.MayMove(true)) {
 		v.Refused = nil
 	}
 	s.reportRefusals(s.verdict.Swap(&v), &v)
 	if s.leads.Load() {
-		s.recordUsage(disk, backlogs)
+		s.recordUsage(at.log, backlogs)
 	}
 	return &v
 }
@@ -151,13 +164,9 @@ func (s *Segments) judge(round *retention.Round, backlogs []diskshare.Backlog) *
 const replicaDiskLife = time.Hour
 
 // smallestDisk returns the disk that the backlogs must fit: the own one, or that of replicas without which no send
-// succeeds. These have the same data as the master, so their size shows when they get full.
-func (s *Segments) smallestDisk(round *retention.Round, own vfs.Usage, claims []diskshare.Claim) vfs.Usage {
+// succeeds. These have the same data as the master, so their size shows when they get full. bytes is the size of that data.
+func (s *Segments) smallestDisk(round *retention.Round, own vfs.Usage, bytes int64) vfs.Usage {
 	r := &s.rounds
-	var bytes int64
-	for _, c := range claims {
-		bytes += c.Bytes
-	}
 	filling, clean, _ := s.d.Config().Retention.DiskLevels()
 	if round.ReplicasFull && retention.UsedPercent(&own) <= min(filling, clean) {
 		r.replicaDisk = bytes / int64(clean+1) * 100
@@ -171,26 +180,6 @@ func (s *Segments) smallestDisk(round *retention.Round, own vfs.Usage, claims []
 	}
 	free := r.replicaDisk - bytes
 	return vfs.Usage{Total: r.replicaDisk, Free: free, Available: free}
-}
-
-// claim returns what this broker has on its disk.
-func (s *Segments) claim(round *retention.Round, disk vfs.Usage, backlogs []diskshare.Backlog) diskshare.Claim {
-	log, derived := round.LogBytes()
-	claim := diskshare.Claim{Disk: disk, Bytes: derived + s.Bytes(), Segments: s.Bytes(), Backlogs: backlogs}
-	if logDisk := s.store.Load().LogDisk(); logDisk == nil || logDisk.Total == disk.Total {
-		claim.Bytes += log
-	}
-	return claim
-}
-
-// sumWithout returns the sizes of all claims but one of them.
-func sumWithout(claims []diskshare.Claim, own diskshare.Claim) *diskshare.Claim {
-	sum := &diskshare.Claim{Bytes: -own.Bytes, Segments: -own.Segments}
-	for _, c := range claims {
-		sum.Bytes += c.Bytes
-		sum.Segments += c.Segments
-	}
-	return sum
 }
 
 func (s *Segments) reportRefusals(before, now *diskshare.Verdict) {
@@ -216,17 +205,16 @@ func (s *Segments) recordUsage(disk vfs.Usage, backlogs []diskshare.Backlog) {
 	var total, small diskshare.Backlog
 	u := new(usage)
 	for _, b := range backlogs {
-		total.Firm += b.Firm
-		total.Optional += b.Optional
-		if b.Firm+b.Optional > step {
+		b.Unclaimed = 0
+		total.Add(b)
+		if b.Firm+b.Optional+b.Spare > step {
 			u.Backlogs = append(u.Backlogs, b)
 		} else {
-			small.Firm += b.Firm
-			small.Optional += b.Optional
+			small.Add(b)
 		}
 	}
 	last := s.rounds.recorded
-	difference := max(total.Firm-last.Firm, last.Firm-total.Firm) + max(total.Optional-last.Optional, last.Optional-total.Optional)
+	difference := distance(total.Firm, last.Firm) + distance(total.Optional, last.Optional) + distance(total.Spare, last.Spare)
 	inherited := last == diskshare.Backlog{} && len(s.recordedBacklogs()) > 0 // An earlier master has recorded it.
 	if (difference <= step && !inherited) || !s.d.Format.Allows(dataformat.Full) {
 		return
@@ -242,3 +230,5 @@ func (s *Segments) recordUsage(disk vfs.Usage, backlogs []diskshare.Backlog) {
 	s.catalog.apply(c)
 	s.store.Load().Commit()
 }
+
+func distance(a, b int64) int64 { return max(a-b, b-a) }

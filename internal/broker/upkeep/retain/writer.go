@@ -5,12 +5,9 @@ package retain
 
 import (
 	"cmp"
-	"fmt"
 
 	"github.com/goddard-mq/goddard/internal/disk/archive"
-	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store/recordblocks"
-	"github.com/goddard-mq/goddard/internal/store/retention"
 )
 
 // blockBytes is about the size of a block of records. Each read loads a whole block, and each block takes memory.
@@ -150,28 +147,14 @@ func (w *writer) flush() error {
 		w.owners, w.positions = nil, nil
 	}()
 	content := w.blocks.Out.Bytes()
-	if disk, err := w.s.d.FS.Usage(w.s.d.Root); err == nil && roomBelow(disk, w.maxPercent) < int64(len(content)) {
-		return noRoom(disk, int64(len(content)))
+	dir, err := w.s.dirFor(int64(len(content)), w.maxPercent)
+	if err != nil {
+		return err
 	}
-	g, err := w.s.shelf.write(content, x)
+	g, err := w.s.shelf.write(dir, content, x)
 	if err != nil {
 		return err
 	}
 	w.written(g)
 	return nil
-}
-
-// roomBelow returns how many bytes a disk can take until it has a usage in percent. For movePercent, a part of the
-// remaining space always counts, so that a few small backlogs survive a disk that other data have filled.
-func roomBelow(disk vfs.Usage, percent int) int64 {
-	room := disk.Usable()/100*int64(percent) - (disk.Total - disk.Free)
-	if percent == movePercent {
-		return max(room, disk.Available/4)
-	}
-	return room
-}
-
-func noRoom(disk vfs.Usage, bytes int64) error {
-	return fmt.Errorf("the disk is %d %% full, and has no room for %d MiB of wanted messages in segments: let the groups "+
-		"that 'goddard group check' names catch up, or add disk space", retention.UsedPercent(&disk), (bytes+1<<20-1)>>20)
 }

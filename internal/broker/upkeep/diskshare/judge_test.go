@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package diskshare
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
+)
+
+// percent is a hundredth of the disk in these tests.
+const percent = 6000
+
+func diskAt(used int64) vfs.Usage {
+	return vfs.Usage{Total: 100 * percent, Free: (100 - used) * percent, Available: (100 - used) * percent}
+}
+
+func firmOf(topic string, n int64) Backlog     { return Backlog{Topic: topic, Firm: n * percent} }
+func optionalOf(topic string, n int64) Backlog { return Backlog{Topic: topic, Optional: n * percent} }
+
+func spareOf(topic string, n int64) Backlog { return Backlog{Topic: topic, Spare: n * percent} }
+
+func claim(bytes int64, backlogs ...Backlog) Claim {
+	return Claim{Disk: diskAt(0), Bytes: bytes * percent, Backlogs: backlogs}
+}
+
+func TestJudge(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		what     string
+		used     int64
+		refusing bool
+		claims   []Claim
+		cap      int64 // in percent; 0: unlimited
+		refused  map[string]int64
+	}{
+		{what: "a backlog below the limit", used: 85, claims: []Claim{claim(85, firmOf("a", 74))}},
+		{
+			what: "a large backlog beside small ones", used: 85,
+			claims:  []Claim{claim(85, firmOf("a", 70), firmOf("b", 2), firmOf("c", 3), optionalOf("d", 4))},
+			refused: map[string]int64{"a": 70},
+		},
+		{
+			what: "several large backlogs", used: 85, claims: []Claim{claim(85, firmOf("a", 40), firmOf("b", 30), firmOf("c", 4), firmOf("d", 2))},
+			refused: map[string]int64{"a": 40, "b": 30, "c": 4},
+		},
+		{
+			what: "one topic at three brokers", used: 84,
+			claims:  []Claim{claim(28, firmOf("a", 25)), claim(28, firmOf("a", 25)), claim(28, firmOf("a", 25), firmOf("b", 1))},
+			refused: map[string]int64{"a": 75},
+		},
+		{what: "sizes above the usage", used: 74, claims: []Claim{claim(74, firmOf("a", 80))}},
+		{what: "just below the limit, and refusing", used: 74, refusing: true, claims: []Claim{claim(74, firmOf("a", 74))}, refused: map[string]int64{"a": 74}},
+		{what: "well below the limit, and refusing", used: 85, refusing: true, claims: []Claim{claim(85, firmOf("a", 72))}},
+		{what: "other data, and room left", used: 80, claims: []Claim{claim(20, firmOf("a", 20))}},
+		{what: "other data, and no room left", used: 86, claims: []Claim{claim(26, firmOf("a", 26))}, refused: map[string]int64{"a": 26}},
+		{what: "a disk full of other data", used: 95, claims: []Claim{claim(2, firmOf("a", 1), optionalOf("b", 1))}},
+		{what: "optional backlogs never refuse", used: 85, claims: []Claim{claim(85, optionalOf("a", 80), optionalOf("b", 5))}, cap: 70},
+		{what: "optional backlogs yield", used: 85, claims: []Claim{claim(85, firmOf("a", 50), optionalOf("b", 30), optionalOf("c", 1))}, cap: 24},
+		{
+			what: "the smallest optional backlogs stay", used: 85,
+			claims: []Claim{claim(85, firmOf("a", 74), optionalOf("b", 9), optionalOf("c", 1), optionalOf("", 1))}, cap: 3,
+		},
+	} {
+		v := Judge(c.claims, diskAt(c.used), 90, c.refusing)
+		wantCap := c.cap * percent
+		if c.cap == 0 {
+			wantCap = Unlimited
+		}
+		inPercent := func(bytes, want int64) bool { return bytes == want*percent }
+		if v.OptionalCap != wantCap || !maps.EqualFunc(v.Refused, c.refused, inPercent) {
+			t.Errorf("%s: got %+v, want the cap %d and the refusals %v in percent", c.what, v, wantCap, c.refused)
+		}
+	}
+}
+
+func TestSharesOfSpareParts(t *testing.T) {
+	t.Parallel()
+	unclaimed := func(topic string, n int64) Backlog { return Backlog{Topic: topic, Unclaimed: n * percent} }
+	for situation, row := range map[string]struct {
+		used     int64
+		backlogs []Backlog
+		// want has the largest whole percent that is small, and the caps of spare and optional parts. -1 is unlimited.
+		want string
+	}{
+		"there is room":                              {85, []Backlog{spareOf("a", 40), optionalOf("b", 35)}, "39 -1 -1"},
+		"the disk is not full":                       {74, []Backlog{spareOf("a", 80), unclaimed("b", 6)}, "5 -1 -1"},
+		"spare parts go first":                       {85, []Backlog{spareOf("a", 40), optionalOf("b", 30), firmOf("c", 15)}, "39 30 -1"},
+		"they go entirely":                           {85, []Backlog{spareOf("a", 10), optionalOf("b", 30), firmOf("c", 50)}, "9 0 25"},
+		"but the smallest stay":                      {85, []Backlog{spareOf("a", 10), unclaimed("d", 2), optionalOf("b", 30), firmOf("c", 50)}, "9 0 23"},
+		"all of them are small":                      {85, []Backlog{spareOf("a", 2), unclaimed("b", 3), firmOf("c", 75)}, "-1 -1 -1"},
+		"a refusal is near":                          {85, []Backlog{spareOf("a", 2), unclaimed("b", 3), firmOf("c", 78)}, "2 -1 -1"},
+		"it is very near":                            {85, []Backlog{spareOf("a", 1), spareOf("b", 2), firmOf("c", 82)}, "1 0 -1"},
+		"small optional parts first":                 {85, []Backlog{spareOf("a", 2), optionalOf("b", 4), firmOf("c", 75)}, "1 1 -1"},
+		"equal ones do not fit":                      {85, []Backlog{spareOf("a", 1), spareOf("b", 3), spareOf("c", 3), firmOf("d", 75)}, "2 2 -1"},
+		"a large topic without groups takes nothing": {85, []Backlog{unclaimed("a", 40), spareOf("b", 45), firmOf("c", 30)}, "39 -1 -1"},
+		"the small backlogs of another master":       {85, []Backlog{spareOf("", 4), spareOf("a", 30), firmOf("b", 50)}, "29 21 -1"},
+	} {
+		v := Judge([]Claim{claim(row.used, row.backlogs...)}, diskAt(row.used), 90, false)
+		inPercent := func(bytes int64) int64 {
+			if bytes == Unlimited {
+				return -1
+			}
+			return bytes / percent
+		}
+		if got := fmt.Sprint(inPercent(v.Small), inPercent(v.SpareCap), inPercent(v.OptionalCap)); got != row.want {
+			t.Errorf("%s: got %s, want %s", situation, got, row.want)
+		}
+	}
+}
+
+func TestRoomOnOtherDisksAndIndexes(t *testing.T) {
+	t.Parallel()
+	for situation, row := range map[string]struct {
+		indexes, away, overflow int64
+		limit, vacant           int64
+	}{
+		"neither":                        {limit: 75, vacant: 15},
+		"a large key index":              {indexes: 12, limit: 65, vacant: 5},
+		"segments on another disk":       {away: 20, limit: 95, vacant: 35},
+		"that disk is too full":          {away: 20, overflow: 5, limit: 90, vacant: 35},
+		"that disk is full of much else": {away: 20, overflow: 50, limit: 75, vacant: 35},
+	} {
+		c := claim(80, firmOf("a", 30), optionalOf("b", 20), spareOf("c", 10))
+		c.Indexes = row.indexes * percent
+		c.Away = row.away * percent
+		c.Overflow = row.overflow * percent
+		if v := Judge([]Claim{c}, diskAt(80), 90, false); v.Limit != row.limit*percent || v.Vacant != row.vacant*percent {
+			t.Errorf("%s: the limit is %d %%, and %d %% are vacant", situation, v.Limit/percent, v.Vacant/percent)
+		}
+	}
+}
+
+func TestLedgerGroupsClaimsByDevice(t *testing.T) {
+	t.Parallel()
+	var l Ledger
+	l.Post("a", claim(40))
+	equal := claim(10)
+	equal.Disk.Device = 1
+	l.Post("elsewhere", equal)
+	grown := claim(20)
+	grown.Disk.Total++
+	if got := l.Post("b", grown); len(got) != 2 || got[1].Bytes != 40*percent {
+		t.Errorf("two brokers share a disk, but the claims are %+v", got)
+	}
+	l.Withdraw("a")
+	if got := l.With("b", claim(40)); len(got) != 1 {
+		t.Errorf("a broker has closed, but the claims are %+v", got)
+	}
+}
+
+func TestOneBrokerCopiesToADiskAtATime(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var l Ledger
+		begins := func(device uint64) bool {
+			ctx, stop := context.WithTimeout(t.Context(), time.Second)
+			defer stop()
+			return l.BeginCopy(ctx, device)
+		}
+		l.Post("a", Claim{Bytes: 100})
+		if !begins(0) || begins(0) || !begins(1) {
+			t.Fatal("each disk must have one turn")
+		}
+		l.Copied("a", 0, 7)
+		if claims := l.With("b", Claim{}); l.Copying(0) != 7 || l.Copying(1) != 0 || claims[1].Bytes != 107 {
+			t.Errorf("%d bytes are being copied, and the claims are %+v", l.Copying(0), claims)
+		}
+		l.EndCopy(0)
+		if l.Copying(0) != 0 || !begins(0) {
+			t.Error("the turn has not ended")
+		}
+	})
+}
