@@ -144,7 +144,7 @@ func TestMarksOfChanges(t *testing.T) {
 	s.command(t, "group", "create", "billing")
 	s.command(t, "group", "create", "mailer")
 	s.command(t, "produce", "orders", "hello")
-	s.command(t, "offset", "reset", "billing", "orders", "--to", "latest")
+	s.command(t, "offset", "reset", "billing", "orders", "--to", "latest", "--yes")
 	s.command(t, "config", "set", "fileReservedTime=100")
 	const password = "long enough for a viewer"
 	if err := s.call("POST", "/users", map[string]any{"name": "vera", "password": password, "role": "viewer"}, nil); err != nil {

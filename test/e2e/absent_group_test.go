@@ -92,6 +92,12 @@ func testCommandsWhileNoBrokerOfAGroupRuns(t *testing.T) {
 	if status, body := c.consoleOf(running, "DELETE", "/topics/unwanted?confirm=yes"); status/100 != 2 || strings.Contains(body, "again") {
 		t.Errorf("a recorded deletion in the console: %d %s", status, body)
 	}
+	for _, retention := range []string{"30d", "default"} {
+		status, body := c.sendToConsole(running, "PUT", "/topics/everywhere", `{"retention":"`+retention+`"}`)
+		if status != 200 || !strings.Contains(body, "retentiontimeatbroker-b") {
+			t.Errorf("the console sets the retention %s: %d %s", retention, status, body)
+		}
+	}
 
 	failed.startReady()
 	const want = `topics:

@@ -4,12 +4,14 @@
 package change
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -22,7 +24,7 @@ type reader struct {
 	arrived  int64 // is the sum of the ends of the queues and of their retry queues
 }
 
-// readersOf returns the progress of the groups of a topic at the plan's target. After an error, some are missing.
+// readersOf returns the progress of the groups of a topic at the plan's target. After an error, it is incomplete.
 func readersOf(ctx context.Context, p *Plan, topic string) ([]reader, error) {
 	groups, err := topicadmin.TopicGroups(ctx, p.Admin, p.Target, topic)
 	if err != nil {
@@ -32,28 +34,35 @@ func readersOf(ctx context.Context, p *Plan, topic string) ([]reader, error) {
 	if protocol.IsLMQ(topic) {
 		maxLight = 0
 	}
-	var all []reader
-	for _, group := range groups {
-		progress, err := groupadmin.Backlog(ctx, p.Admin, p.Target.Around(topic), group, maxLight)
-		if err != nil {
-			return all, err
+	all, errs := make([]reader, len(groups)), make([]error, len(groups))
+	parallel.Each(maxParallel, groups, func(i int, group string) {
+		var progress *protocol.ConsumeStats
+		progress, errs[i] = groupadmin.Backlog(ctx, p.Admin, p.Target.Around(topic), group, maxLight)
+		all[i] = reader{group: group, queues: map[protocol.MessageQueue]protocol.OffsetWrapper{}}
+		if progress != nil {
+			all[i].add(topic, progress)
 		}
-		r := reader{group: group, queues: map[protocol.MessageQueue]protocol.OffsetWrapper{}}
-		for q, offsets := range progress.OffsetTable {
-			switch origin, _ := protocol.SplitPopRetryTopic(group, q.Topic); {
-			case q.Topic == topic:
-				r.queues[q] = offsets
-				r.filtered = r.filtered || offsets.Matching != nil
-			case origin == topic:
-				r.retries += offsets.Lag()
-			default:
-				continue
-			}
-			r.arrived += offsets.BrokerOffset
+	})
+	return all, cmp.Or(errs...)
+}
+
+// maxParallel is the number of groups whose progress is requested at the same time.
+const maxParallel = 16
+
+// add takes the queues of a topic and of its retries from the progress of the group.
+func (r *reader) add(topic string, progress *protocol.ConsumeStats) {
+	for q, offsets := range progress.OffsetTable {
+		switch origin, _ := protocol.SplitPopRetryTopic(r.group, q.Topic); {
+		case q.Topic == topic:
+			r.queues[q] = offsets
+			r.filtered = r.filtered || offsets.Matching != nil
+		case origin == topic:
+			r.retries += offsets.Lag()
+		default:
+			continue
 		}
-		all = append(all, r)
+		r.arrived += offsets.BrokerOffset
 	}
-	return all, nil
 }
 
 // unread returns the item for count unread messages of the reader.

@@ -64,7 +64,7 @@ func newMessageResend() *cobra.Command {
 			}}}
 			summary, err := messageadmin.Resend(cmd.Context(), a, job, func(r messageadmin.Resent) error { return f.report(cmd, &r) })
 			if err == nil && summary.Skipped > 0 {
-				return errors.New("the transaction was resent or resumed before: add --again to send another copy")
+				return errors.New("the message was resent before: add --again to send another copy")
 			}
 			if err == nil && summary.Failed+summary.Sent == 0 {
 				return fmt.Errorf("message %s: %w", args[0], messageadmin.ErrNoMessage)
@@ -78,7 +78,7 @@ func newMessageResend() *cobra.Command {
 	f.AddTo(cmd)
 	cmd.Flags().StringVarP(&get.topic, "topic", "t", "", "topic to search")
 	cmd.Flags().StringVar(&group, "to-group", "", "send to this consumer group only")
-	cmd.Flags().BoolVar(&f.again, "again", false, "also send the message of a given-up transaction that was resent or resumed before")
+	cmd.Flags().BoolVar(&f.again, "again", false, "also send the message of a given-up transaction that was resent before")
 	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "print what would be sent, without sending")
 	return cmd
 }

@@ -62,7 +62,7 @@ func TestTimedMessages(t *testing.T) {
 	if status, text := r.call("POST", page.Path()+"/resend", map[string]any{}, nil); status != http.StatusBadRequest {
 		t.Errorf("sending a waiting message again: %d %s", status, text)
 	}
-	r.must("POST", "/timers/cancel", map[string]any{"handle": page.Wait.Handle}, nil)
+	r.must("POST", "/timers/cancel", map[string]any{"handle": page.Wait.Handle, "confirm": "yes"}, nil)
 	if r.must("GET", page.Path(), nil, &page); page.Wait.For != messagestory.WasCancelled {
 		t.Errorf("after the cancellation: %+v", page.Wait)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/apierror"
@@ -152,8 +153,16 @@ func noteTimer(ctx context.Context, c *api.Call, in *timerHandle) error {
 	return nil
 }
 
-func CancelTimer(ctx context.Context, c *api.Call, in *timerHandle) (*api.Done, error) {
-	if err := noteTimer(ctx, c, in); err != nil {
+type timerCancellation struct {
+	timerHandle
+	api.Confirming
+}
+
+func CancelTimer(ctx context.Context, c *api.Call, in *timerCancellation) (*api.Done, error) {
+	if err := noteTimer(ctx, c, &in.timerHandle); err != nil {
+		return nil, err
+	}
+	if _, err := c.Approve(ctx, &change.Known{Name: "cancel " + in.Handle, Loss: change.LostTimed(1)}, in.Confirming); err != nil {
 		return nil, err
 	}
 	if err := messageadmin.CancelTimer(ctx, c.Admin, c.Target, in.Handle); err != nil {

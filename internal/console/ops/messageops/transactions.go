@@ -8,6 +8,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/console/api"
@@ -141,6 +142,7 @@ func ShowTransaction(ctx context.Context, c *api.Call, in *transactionID) (*tran
 type transactionEnd struct {
 	transactionID
 	Outcome string `json:"outcome" enum:"commit|rollback" need:"true" doc:"commit delivers the message to consumers, and rollback discards it"`
+	api.Confirming
 }
 
 func EndTransaction(ctx context.Context, c *api.Call, in *transactionEnd) (*api.Done, error) {
@@ -150,6 +152,13 @@ func EndTransaction(ctx context.Context, c *api.Call, in *transactionEnd) (*api.
 	}
 	c.Note("topic", t.Topic)
 	c.Note("producerGroup", t.Group)
+	end := &change.Known{Name: in.Outcome + " " + in.ID}
+	if in.Outcome == "rollback" {
+		end.Loss = change.LostTransactions(1)
+	}
+	if _, err := c.Approve(ctx, end, in.Confirming); err != nil {
+		return nil, err
+	}
 	if err := messageadmin.EndTransaction(ctx, c.Admin, t, in.Outcome == "commit"); err != nil {
 		return nil, err
 	}

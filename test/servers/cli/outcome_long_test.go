@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+//go:build testall && !quick
+
+package cli_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
+)
+
+func TestOutcomesAreRecorded(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t, "--auth")
+	for _, line := range []string{
+		"topic create orders -q 1", "group create billing audit", "offset reset billing orders --to beginning",
+		"offset reset audit orders --to beginning", "produce orders a b", "produce orders c --delay 1h",
+		"mqadmin deleteSubGroup -c DefaultCluster -g audit -r true", "mqadmin deleteTopic -c DefaultCluster -t orders",
+	} {
+		g.do(line)
+	}
+	g.expect(g.admin, "config set maxMessageSize=0", false, "maxMessageSize")
+	if status := g.http("admin", g.password(), "/topics", `{"name":"returns"}`); status != http.StatusOK {
+		t.Fatalf("the console creates no topic: status %d", status)
+	}
+	for line, parts := range map[string][]string{
+		"cluster events -o json":       {`"unread":"orders=2"`, `"unread":"billing=2"`, `"timed":"1"`},
+		"audit maxMessageSize -o json": {`"error":`},
+		"audit returns -o json":        {`"onBehalfOf":"admin"`},
+	} {
+		testrun.Eventually(t, line+" shows "+strings.Join(parts, " and "), func() bool {
+			_, text := g.as(g.admin, line)
+			for _, part := range parts {
+				if !strings.Contains(text, part) {
+					return false
+				}
+			}
+			return true
+		})
+	}
+}
