@@ -211,6 +211,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 	for _, step := range []func(context.Context, *Deps) error{
 		// Lock the directory before any file is opened, because another broker may be using it.
 		b.lockDirectory,
+		b.checkRivals,
 		b.checkRoot,
 		b.openInventory, // repairs damaged state files, so it must run before any of them is read
 		b.openFormat,

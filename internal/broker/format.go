@@ -172,16 +172,9 @@ func (q *formatQuery) registered() ([]string, error) {
 	if len(q.cfg.Names.Addrs) == 0 {
 		return nil, nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), formatTimeout)
-	defer cancel()
-	var cluster protocol.ClusterInfo // RocketMQ 4 does not know GET_BROKER_MEMBER_GROUP
-	resp, err := q.nameServers.Call(ctx, &remoting.Command{Code: protocol.GetBrokerClusterInfo})
-	if err := decodeAnswer(resp, err, &cluster); err != nil {
-		return nil, err
-	}
-	g := cluster.BrokerAddrTable[q.cfg.Identity.Name]
+	g, err := registeredGroup(context.Background(), q.nameServers, q.cfg.Identity.Name)
 	if g == nil {
-		return nil, nil
+		return nil, err
 	}
 	delete(g.BrokerAddrs, protocol.MasterID) // this broker, or its address before a restart
 	self := q.cfg.Identity.Registered().Addr // it may still be listed as a slave

@@ -27,9 +27,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// createRegistrar creates the clients that connect to name servers, controllers and other brokers, and the registrar
-// that registers this broker with the name servers.
-func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
+// clientConfig returns the settings of the connections to other servers.
+func (b *Broker) clientConfig() remoting.Config {
 	rc := remoting.DefaultConfig()
 	rc.Logger = b.log
 	rc.Sign = router.Signer(b.gate.Guard.Credentials())
@@ -40,6 +39,13 @@ func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 	// still answers those that are on their way (see remoting.Server.Shutdown). It recognizes them by LanguageGo
 	// together with the default rc.Version.
 	rc.Language = remoting.LanguageGo
+	return rc
+}
+
+// createRegistrar creates the clients that connect to name servers, controllers and other brokers, and the registrar
+// that registers this broker with the name servers.
+func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
+	rc := b.clientConfig()
 	b.newClient = func(h remoting.Handler) *remoting.Client { return remoting.NewClient(h, d.Key.Dial, rc) }
 	b.client = b.newClient(nil)
 	// With many topics, a registration can take a second. A heartbeat to a controller could time out if it had to wait
@@ -114,6 +120,7 @@ func (b *Broker) openCutover(_ context.Context, d *Deps) (err error) {
 	b.cutover, err = cutover.Open(cutover.Deps{
 		Logger: b.log, FS: d.FS, Root: b.cfg.Load().Store.Root, Format: b.format, State: b.state, Store: b.store,
 		Topics: b.topics, Offsets: b.offsets, Members: b.members, Locate: b.transactions.Locate,
+		Diverged: b.role.Diverged,
 		TailRisk: func() cutover.TailRisk { return b.tailRisk(started) },
 		Promoted: func() protocol.Promotion {
 			if b.mirror == nil {
@@ -134,6 +141,8 @@ func (b *Broker) tailRisk(started *Config) cutover.TailRisk {
 	switch {
 	case b.store.LogEnd() == 0 && !b.store.Info().MayLackTail: // the broker group is new
 		return cutover.TailUnknown
+	case replica && !started.Replication.Controller && (!copied || b.role.Diverged()):
+		return cutover.OtherHistory
 	case replica && !electedInSync, !copied && b.store.Info().MayLackTail:
 		return cutover.TailAtRisk
 	case !copied:

@@ -167,6 +167,7 @@ func (j *judgement) brokers() {
 			j.sends(n, title)
 			j.storage(n, title)
 			j.neededSlaves(n)
+			j.diverged(n)
 		case !j.explained(n.Name, n.Addr):
 			j.add(ServerDown, Error, OfBroker, n.Addr, describeCluster, j.Say("Broker %s at %s does not respond.", title, n.Addr)).grace = restartGrace
 		}
@@ -202,6 +203,14 @@ func (j *judgement) lastFailedSend(n *clusteradmin.NodeInfo) time.Time {
 		return time.UnixMilli(ms)
 	}
 	return j.FailedAt[n.Addr]
+}
+
+// diverged adds a slave with a fixed role that has messages which its master lacks. Its master does not know of it.
+func (j *judgement) diverged(n *clusteradmin.NodeInfo) {
+	if reason := n.Table[protocol.DivergedKey]; reason != "" {
+		j.add(ReplicaBehind, Error, OfBroker, n.Addr, describeCluster,
+			j.Say("The slave %s of broker %s is not in sync.", n.Addr, n.Name)+" ("+reason+")")
+	}
 }
 
 // neededSlaves adds a master with a fixed role that waits for more slaves than are connected. Name servers forget a slave that

@@ -29,6 +29,10 @@ type BrokerHAInfo struct {
 	Formats              // in the response. Goddard
 }
 
+// DivergedKey is the key of the runtime information at which a slave with a fixed role says why it has stopped copying, if
+// its master lacks some of its messages.
+const DivergedKey = "divergedFromMaster"
+
 // HAClientStatus is the connection of a slave to its master.
 type HAClientStatus struct {
 	LastRead      int64  `json:"lastReadTimestamp"`  // ms

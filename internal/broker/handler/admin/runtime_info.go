@@ -22,6 +22,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/broker/deferred/delay"
 	"github.com/goddard-mq/goddard/internal/broker/handler"
+	"github.com/goddard-mq/goddard/internal/broker/replica/replication"
 	"github.com/goddard-mq/goddard/internal/broker/replica/role"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/table/stats"
@@ -126,6 +127,9 @@ func (h *RuntimeHandler) Serve(x *remoting.Exchange) (*remoting.Command, error) 
 		}
 		if n := h.Role.NeededSlaves(); n > 0 {
 			t.number(protocol.NeededSlavesKey, int64(n))
+		}
+		if h.Role.Diverged() && !h.Role.IsMaster() {
+			t.text(protocol.DivergedKey, replication.ErrOtherLog.Error())
 		}
 		if h.IsNewMaster() {
 			t.number(protocol.NewMasterKey, 1)

@@ -49,6 +49,7 @@ func run(t *testing.T, test func(m *master)) {
 			Members:  newMembers(),
 			Locate:   func(physicalOffset int64) int64 { return physicalOffset },
 			Promoted: func() protocol.Promotion { return m.promoted },
+			Diverged: func() bool { return false },
 			TailRisk: func() TailRisk { return m.risk },
 		}
 		must(t, vfs.CreateDir(m.deps.FS, "/config"))

@@ -31,6 +31,9 @@ const (
 	TailUnknown
 	// TailAtRisk means that the settings for durability allow a loss.
 	TailAtRisk
+	// OtherHistory means that the last master may have had other messages at any offset. So only the offsets that this
+	// broker has stored for the groups are valid.
+	OtherHistory
 )
 
 // tailTime is how long a master checks offsets against the ends of its queues. Clients reconnect far sooner.
@@ -141,15 +144,19 @@ func (t *Table) oldEnd(r reader) (int64, TailRisk) {
 		return 0, TailKept
 	}
 	committed, _ := t.d.Offsets.Query(r.topic, r.group, r.queue)
+	members := t.d.Members.Consumers(r.group)
+	if old.risk == OtherHistory && (members == nil || members.Model != protocol.Broadcasting) {
+		return max(committed, 0), TailAtRisk
+	}
 	for _, end := range was.marked[r.queue] {
 		if committed <= end { // otherwise the group has passed the check of an earlier master
 			return end, TailAtRisk
 		}
 	}
-	if old.risk == TailUnknown && t.d.Members.Consumers(r.group) == nil {
+	if old.risk == TailUnknown && members == nil {
 		return 0, TailKept
 	}
-	return was.ends[r.queue], old.risk
+	return was.ends[r.queue], min(old.risk, TailAtRisk)
 }
 
 // noteSeek records that a client asks for an offset of a queue, as it does before it moves there on purpose. The

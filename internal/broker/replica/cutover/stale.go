@@ -103,13 +103,23 @@ func (t *Table) storesOffsets(h *protocol.PullRequest) bool {
 	return h.SysFlag&protocol.PullCommit != 0 || t.d.Offsets.Offsets(string(h.Topic), string(h.Group)) != nil
 }
 
+// apart reports whether the broker is a slave at which the offsets of its master's consumers mean other messages.
+func (t *Table) apart() bool { return t.d.Diverged() && !t.d.State.Leads() }
+
+var errApart = protocol.Errorf(protocol.ServiceNotAvailable,
+	"this slave has other messages than its master, so it serves no consumers: see 'goddard status'")
+
 // checkPull sends a consumer with a stale offset to the offset of its group.
 func (t *Table) checkPull(x *remoting.Exchange, inline bool) (*remoting.Command, error) {
 	var h protocol.PullRequest
-	if !t.checksOffsets() || h.Decode(x.Request.Fields) != nil {
+	apart := t.apart()
+	if (!apart && !t.checksOffsets()) || h.Decode(x.Request.Fields) != nil {
 		return nil, nil
 	}
 	r := reader{x.Conn.ID(), string(h.Topic), string(h.Group), h.QueueID}
+	if apart && !protocol.IsPredefinedGroup(r.group) {
+		return nil, errApart
+	}
 	if t.mustWait(r, h.QueueOffset) {
 		return nil, errUnresolved
 	}
@@ -149,6 +159,9 @@ var errStaleCommit = protocol.Errorf(protocol.InvalidParameter,
 		"query the offset of the group first")
 
 func (t *Table) checkCommit(x *remoting.Exchange, _ bool) (*remoting.Command, error) {
+	if t.apart() {
+		return nil, errApart
+	}
 	var h protocol.UpdateOffsetHeader
 	if !t.checksOffsets() || h.Decode(x.Request.Fields) != nil {
 		return nil, nil

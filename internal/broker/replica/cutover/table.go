@@ -45,6 +45,8 @@ type Deps struct {
 	Promoted func() protocol.Promotion
 	// TailRisk is called when the broker becomes the master.
 	TailRisk func() TailRisk
+	// Diverged reports whether the broker has found, as a slave, that its master has another log.
+	Diverged func() bool
 }
 
 // Table has the fence and the promotions of a broker group.

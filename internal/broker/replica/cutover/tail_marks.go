@@ -81,11 +81,11 @@ func (t *Table) updateMarks(risk TailRisk) (earlier []tailMark, atEnd TailRisk) 
 		case m.At < end:
 			earlier = append(earlier, m)
 		default:
-			risk = TailAtRisk
+			risk = max(risk, TailAtRisk)
 		}
 	}
 	marks := slices.Clone(earlier)
-	if risk == TailAtRisk && len(marks) < maxMarks {
+	if risk >= TailAtRisk && len(marks) < maxMarks {
 		marks = append(marks, tailMark{At: end, Time: now.UnixMilli()})
 	}
 	t.marks.Store(&tailMarks{Marks: marks})

@@ -108,6 +108,8 @@ type Follower struct {
 	failed faultlog.Fault
 	// copying is the present connection to the master. It is nil until the two logs have been compared.
 	copying atomic.Pointer[connection]
+	// diverged is true from an ErrOtherLog until the log is copied again.
+	diverged atomic.Bool
 	// refused holds the bytes that the log has last refused. Only the goroutine of Run uses it.
 	refused refusedPart
 	// differs is the offset at which the two logs differ, or -1. Only the goroutine of Run uses it.
@@ -176,6 +178,9 @@ func (f *Follower) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		started := time.Now()
 		err := f.copyLog(ctx)
+		if errors.Is(err, ErrOtherLog) {
+			f.diverged.Store(true)
+		}
 		if err != nil && ctx.Err() == nil {
 			f.failed.FailedBecause(f.o.Logger, slog.LevelWarn, "the log of the master is not copied, retrying", err)
 		}
@@ -273,6 +278,7 @@ func (f *Follower) copyLog(ctx context.Context) (err error) {
 				}
 			}
 			f.copying.Store(c)
+			f.diverged.Store(false)
 			f.o.Logger.Info("copying the log of the master", "master", origin.Addr, "offset", r.end, "master_end",
 				origin.End)
 			f.o.Copying()
@@ -616,8 +622,11 @@ func (r *receiver) difference(received []byte) int64 {
 }
 
 // ErrOtherLog is returned if the log of a follower is not the beginning of the master's log.
-var ErrOtherLog = errors.New("this broker has messages that its master does not have; to copy the master again, " +
-	"stop this broker and remove its data directory")
+var ErrOtherLog = errors.New("this broker has messages that its master does not have, and may have their only copy: " +
+	"make it the master to keep them, or copy its data directory before you empty it")
+
+// Diverged reports whether the log has records that the last master lacked. It stays true when that master is gone.
+func (f *Follower) Diverged() bool { return f.diverged.Load() }
 
 func receiveError(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {

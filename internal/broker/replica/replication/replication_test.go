@@ -399,7 +399,7 @@ func TestOtherLog(t *testing.T) {
 			source.write(random, 2*fileSize)
 			before := copied.bytes()
 			p := startPair(t, source, copied)
-			testrun.Eventually(p.t, "the difference is logged", func() bool { return p.log.has("remove its data directory") })
+			testrun.Eventually(p.t, "the difference is logged", func() bool { return p.log.has("may have their only copy") })
 			if !bytes.Equal(copied.bytes(), before) {
 				t.Error("the log of the follower has changed")
 			}

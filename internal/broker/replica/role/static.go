@@ -217,3 +217,10 @@ func (r *Role) ActAsMaster(acting bool) error {
 	s.d.Registrar.RoleChanged()
 	return nil
 }
+
+// Diverged reports whether a broker with a fixed role has stopped copying as a slave, because its master lacked some of
+// its messages. The two then give the same offsets to different messages.
+func (r *Role) Diverged() bool {
+	_, fixed := r.mode.(*static)
+	return fixed && r.slave.follower != nil && r.slave.follower.Diverged()
+}
