@@ -15,8 +15,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/trace"
 )
 
-// Recall cancels the delivery of a message that was delayed with [After] or [At]. If the message has already been
-// delivered, the error has the code [CodeIllegalOperation].
+// Recall cancels the delivery of a message that was delayed with [After] or [At]. Use errors.Is to test its error for
+// [ErrDelivered] and [ErrRecalled]. After a timeout, call Recall again to learn the outcome.
 //
 // Pass the [SendResult.RecallHandle] of the message. The handle may be stored and used by another process.
 //

@@ -358,6 +358,7 @@ func (b *Broker) createStarter(_ context.Context, d *Deps) error {
 		Store:      b.store,
 		Topics:     b.topics,
 		Offsets:    b.offsets,
+		Format:     b.format,
 		Alone:      func() bool { return len(b.cfg.Load().Names.Addrs) == 0 },
 		Readers:    b.peers(d).Readers,
 		Refusal:    b.refusal,

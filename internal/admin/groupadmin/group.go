@@ -126,7 +126,7 @@ func SetGroup(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.
 func setGroupAtAll(ctx context.Context, a *admin.Conn, masters []admin.Broker, all bool, cfg *protocol.SubscriptionGroupConfig) ([]admin.Broker, error) {
 	done, _, err := a.ChangeAll(ctx, "set group "+cfg.GroupName, masters, all, GroupRequest(cfg))
 	if len(done) > 0 && cfg.RetryQueueNums <= 0 {
-		a.Notice("group %s has no retry queue, so its failed messages are dropped without a retry or a dead letter", cfg.GroupName)
+		a.Notice("group %s has no retry queue, so its failed messages become dead letters at once", cfg.GroupName)
 	}
 	if parent := cfg.Attributes["+lite.bind.topic"]; len(done) > 0 && parent != "" {
 		checkParent(ctx, a, cfg.GroupName, parent)

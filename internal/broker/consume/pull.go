@@ -310,7 +310,10 @@ func (h *Reader) inMemory(p *attempt) bool {
 func (h *Reader) setPulled(p *attempt) {
 	pull := h.pullAt(p, p.result.Next)
 	pull.From = p.req.QueueOffset
-	h.d.Offsets.SetPulled(p.req.Topic, p.req.Group, p.req.QueueID, pull)
+	unstarted := h.d.Offsets.SetPulled(p.req.Topic, p.req.Group, p.req.QueueID, pull)
+	if unstarted && p.result.Min <= p.requested() && p.requested() <= max(p.result.Max, 0) {
+		h.d.NewQueues.NoteFirstRead(p.topic, p.group, p.req.Peer.ID(), p.req.QueueID, p.requested())
+	}
 }
 
 // pullAt converts the pull p into an offset.Pull, the record that the broker keeps of a group's last pull from a queue.

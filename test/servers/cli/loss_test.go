@@ -29,7 +29,7 @@ func TestCommandsThatCouldRemoveUnreadMessages(t *testing.T) {
 		{"an unknown unit", "config set fileReservedBytes=500G", exitUsage, "", "such as 500GB"},
 		{"seconds", "config set transactionCheckInterval=300", exitOK, `.*`, "take only 10.5s"},
 		{"minutes", "topic create chat -a message.type=LITE -a lite.topic.expiration=24", exitOK, `.*`, "deleted after 24m"},
-		{"no retries", "group update billing --retry-queues 0", exitOK, `.*`, "failed messages are dropped"},
+		{"no retries", "group update billing --retry-queues 0", exitOK, `.*`, "become dead letters at once"},
 		{"fewer queues by trial", "topic update orders --queues 1 --dry-run", exitOK, `.*`, "stay readable until they are consumed"},
 		{"fewer queues by force", "topic update orders --queues 1 --force", exitOK, `.*`,
 			"hides 2 unread messages. To undo that, run 'goddard topic update orders --read-queues 2'"},

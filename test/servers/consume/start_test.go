@@ -95,3 +95,31 @@ func TestGroupWithoutRetriesKeepsDeadLetters(t *testing.T) {
 		r.gets("once", protocol.RetryTopic("once"), "resent")
 	})
 }
+
+func TestStartPositionOutlastsACrashOfTheFirstMember(t *testing.T) {
+	run(t, func(r *release) {
+		query := func(group string) string {
+			f := fields{"consumerGroup": group, "topic": orders, "queueId": 0, "setZeroIfNotFound": false}
+			return r.call(protocol.QueryConsumerOffset, f).Fields.Text("offset")
+		}
+		r.sends(orders, "a b")
+		time.Sleep(time.Second)
+		first := r.member(base, "first").subscribe("*")
+		r.is(first.pullAt(2, 0), ">2")
+		r.sends(orders, "c d")
+		r.is(first.pullAt(2, 0), "c d >4")
+		r.is(first.pullAt(4, 0), ">4")
+		first.leave()
+		r.define("browser")
+		r.pull("browser", orders)
+
+		r.restart()
+		r.is(query(base), "2")
+		r.is(query("browser"), "")
+		if readers := r.server.Probe().Offsets.GroupsOf(orders); len(readers) > 0 {
+			r.Errorf("these groups have a lag: %v", readers)
+		}
+		r.ask(protocol.UpdateConsumerOffset, fields{"consumerGroup": base, "topic": orders, "queueId": 0, "commitOffset": 3})
+		r.is(query(base), "3")
+	})
+}

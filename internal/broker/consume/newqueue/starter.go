@@ -30,6 +30,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -39,6 +40,7 @@ type Deps struct {
 	Logger     *slog.Logger
 	State      *state.State
 	Store      *store.Store
+	Format     *dataformat.Gate
 	Topics     *topic.Table
 	Offsets    *offset.Table
 	Groups     *group.Table

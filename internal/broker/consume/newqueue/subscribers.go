@@ -13,7 +13,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -53,4 +55,19 @@ func (s *Starter) subscribedFirst(name, group string, queue int32) bool {
 	}
 	stored := time.UnixMilli(s.d.Store.EarliestTime(name, queue))
 	return subscribed.Before(stored) && s.d.Store.TimeOfDay().Sub(stored) <= newTime
+}
+
+// NoteFirstRead is called when a client on a connection reads a queue in which its group has no offset. If the client is a
+// member of a clustering group, NoteFirstRead stores that position. Otherwise the member could crash before its first
+// commit, start at the new end, and miss the messages that it had got. It does not block.
+func (s *Starter) NoteFirstRead(t *topic.Config, g *group.Config, conn uint64, queue int32, offset int64) {
+	members := s.d.Members.Consumers(g.GroupName)
+	switch {
+	case members == nil, members.Model == protocol.Broadcasting, members.OnConn(conn) == "":
+	case g.DeliversToAll(), g.LaneOf() != "", protocol.IsPredefinedGroup(g.GroupName), protocol.IsLMQ(t.TopicName):
+	case !s.d.State.Leads(), s.d.Refusal() != nil:
+	case s.d.Format.Finished() < dataformat.V10: // An earlier release would count the whole queue as lag.
+	default:
+		s.d.Offsets.NoteStart(t.TopicName, g.GroupName, queue, offset)
+	}
 }

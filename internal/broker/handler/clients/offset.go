@@ -82,6 +82,9 @@ func (h *OffsetHandler) query(x *remoting.Exchange, inline bool) (*remoting.Comm
 		return offsetAnswer(start), nil
 	}
 	name := string(req.Topic)
+	if start, ok := h.Offsets.Started(name, string(req.ConsumerGroup), req.QueueID); ok {
+		return offsetAnswer(start), nil
+	}
 	if inline && h.Starter.MayBlock(name, string(req.ConsumerGroup)) {
 		return nil, router.ErrWouldBlock
 	}

@@ -164,5 +164,5 @@ func (e *entry) replaceLocked(t *Table, k kind, offsets map[int32]int64) (change
 func (e *entry) used() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return slices.ContainsFunc(e.queues, func(q queue) bool { return q.has[committed] })
+	return slices.ContainsFunc(e.queues, func(q queue) bool { return q.hasCommit() })
 }

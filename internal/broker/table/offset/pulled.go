@@ -22,31 +22,36 @@ type Pull struct {
 	Commit  int64 // that offset
 }
 
-// SetPulled stores the last pull of a queue by a group.
-func (t *Table) SetPulled(topic, group []byte, queue int32, p Pull) {
+// SetPulled stores the last pull of a queue by a group. It reports whether the group has neither a committed offset nor a
+// start position there.
+func (t *Table) SetPulled(topic, group []byte, queue int32, p Pull) (unstarted bool) {
 	for {
-		if e := t.entryForClient(topic, group); e == nil || e.setPulled(t, queue, &p) {
-			return
+		e := t.entryForClient(topic, group)
+		if e == nil {
+			return false
+		}
+		if unstarted, gone := e.setPulled(t, queue, &p); !gone {
+			return unstarted
 		}
 	}
 }
 
-func (e *entry) setPulled(t *Table, queue int32, p *Pull) bool {
+func (e *entry) setPulled(t *Table, queue int32, p *Pull) (unstarted, gone bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.gone {
-		return false
+		return false, true
 	}
 	q := e.ensureLocked(queue)
 	if q.restarts() {
-		return true // an offset of the old topic
+		return false, false // an offset of the old topic
 	}
 	t.notePullLocked(e, q, p)
 	if t.put(q, pulled, p.Next) {
 		t.touchLocked(e)
 	}
 	q.pulledAt, q.pulledBy = p.At.UnixNano(), p.By
-	return true
+	return !q.has[committed], false
 }
 
 // Progress is the progress of a group in a queue.

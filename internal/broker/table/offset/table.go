@@ -5,6 +5,7 @@ package offset
 
 import (
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -310,10 +311,12 @@ func (t *Table) Offsets(topic, group string) map[int32]int64 {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if offsets := e.offsetsLocked(committed); len(offsets) > 0 {
-		return offsets
+	offsets := e.offsetsLocked(committed)
+	maps.DeleteFunc(offsets, func(id int32, _ int64) bool { return !e.findLocked(id).hasCommit() })
+	if len(offsets) == 0 {
+		return nil
 	}
-	return nil
+	return offsets
 }
 
 // Clone replaces the committed offsets of toGroup in one topic with those of fromGroup. It reports whether that changed

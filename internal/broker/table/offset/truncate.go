@@ -31,6 +31,9 @@ func (t *Table) TruncateTopic(topic string, all bool, end func(queue int32) int6
 				t.put(q, pulled, limit)
 				t.touchLocked(e)
 			}
+			if start, ok := q.start(); ok && start > limit {
+				e.setLocked(t, q, startBase+limit, true)
+			}
 			if at, _ := q.get(committed); at > limit && (read > limit || all || e.isLite()) {
 				t.noteResetLocked(e, q, limit)
 				t.put(q, committed, limit)

@@ -41,7 +41,7 @@ type topicHolds struct {
 
 // holdsIn returns the holds in a topic, whatever the settings and the ages of the messages are.
 func (s *Service) holdsIn(ctx context.Context, t *topic.Config, now time.Time) *topicHolds {
-	in := &topicHolds{topic: t, now: now}
+	in := &topicHolds{topic: t, now: now, unread: s.d.Readers.Started(t)}
 	for group, spans := range s.unfinished(t) {
 		in.unread = append(in.unread, spans...)
 		spans = s.held(group, t, spans)
