@@ -51,6 +51,17 @@ func (id Identity) known() bool {
 	return slices.ContainsFunc(id.origins, func(o protocol.BackupOrigin) bool { return o != protocol.BackupOrigin{} })
 }
 
+// Unconfirmed reports whether a broker has changed its address, and may run on a disk snapshot of the cluster with these ids.
+func (id Identity) Unconfirmed() bool {
+	return slices.ContainsFunc(id.origins, func(o protocol.BackupOrigin) bool { return o.Unconfirmed })
+}
+
+// replacedBy reports whether a backup is as good for a schedule as one that this cluster would make. That of a server
+// which may run on a snapshot is not.
+func (id Identity) replacedBy(m *Manifest) bool {
+	return id.Owns(m) && (id.Unconfirmed() || !m.Identity().Unconfirmed())
+}
+
 // Owns reports whether a backup is known to be of this cluster. The ids of the clusters decide if both sides have one, otherwise a common store.
 func (id Identity) Owns(m *Manifest) bool {
 	return id.name == m.Cluster && slices.ContainsFunc(m.Groups, func(g Group) bool {

@@ -29,6 +29,15 @@ func PlanPruning(ctx context.Context, a *archive.Archive, keep int) (*Pruning, e
 	return planPruning(ctx, a, keep, Identity.Owns)
 }
 
+// PlanScheduledPruning is like PlanPruning for the backups of one cluster. Other clusters have their own schedules.
+func PlanScheduledPruning(ctx context.Context, a *archive.Archive, keep int, cluster Identity) (*Pruning, error) {
+	p, err := planPruning(ctx, a, keep, Identity.replacedBy)
+	if err == nil { // Apply spares the objects of the backups that stay.
+		p.Backups = slices.DeleteFunc(p.Backups, func(l Listed) bool { return !cluster.Owns(l.Manifest) })
+	}
+	return p, err
+}
+
 // PlanPruningByName is like PlanPruning, but treats all clusters with the same name as one.
 func PlanPruningByName(ctx context.Context, a *archive.Archive, keep int) (*Pruning, error) {
 	return planPruning(ctx, a, keep, sameName)

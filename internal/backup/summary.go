@@ -37,7 +37,7 @@ func Newest(ctx context.Context, a *archive.Archive, cluster Identity, limit int
 		if err := l.load(ctx, a); err != nil && !errors.Is(err, archive.ErrCold) {
 			return nil, err
 		}
-		if m := l.Manifest; m != nil && !m.fromFuture(a.Now()) && (cluster.Owns(m) || m.Cluster == cluster.name && !m.Identity().known()) {
+		if m := l.Manifest; m != nil && !m.fromFuture(a.Now()) && (cluster.replacedBy(m) || m.Cluster == cluster.name && !m.Identity().known()) {
 			newest = append(newest, m.Summary())
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/netip"
 	"os"
 	"path"
 	"path/filepath"
@@ -288,7 +289,8 @@ func (b *Broker) openProvenance(_ context.Context, d *Deps) (err error) {
 	if d.Mirror != nil {
 		site = d.Mirror.ID
 	}
-	if b.provenance, err = provenance.Keep(d.FS, root, site, d.noTopicsFile); err != nil {
+	b.provenance, err = provenance.Keep(d.FS, root, site, d.noTopicsFile)
+	if err = errors.Join(err, b.provenance.ServeAt(b.storeAddress())); err != nil {
 		b.log.Warn("cannot record the directory of the store, so a copy of it may not be recognized", "err", err)
 	}
 	b.state.Add(state.Component{
@@ -298,11 +300,24 @@ func (b *Broker) openProvenance(_ context.Context, d *Deps) (err error) {
 		Restore: b.provenance.Restore,
 		Lead:    b.provenance.Lead,
 	})
-	if b.provenance.Record().IsCopy() {
+	if r := b.provenance.Record(); r.IsCopy() && !r.Unconfirmed { // An unconfirmed store has a finding, if it matters.
 		b.log.Warn("this store is a copy, so it deletes no tiered objects or backups of its original. "+
 			"If it replaces the original, see 'goddard cluster declare --help'", "store", root)
 	}
 	return nil
+}
+
+// storeAddress returns what tells this broker from one that runs on a snapshot of its disk.
+func (b *Broker) storeAddress() provenance.Address {
+	cfg := b.cfg.Load()
+	a := provenance.Address{Host: cfg.Identity.IP, Port: cfg.Identity.Port}
+	a.Path, _ = filepath.Abs(cfg.Store.Root) // Without a working directory, the store could not be opened.
+	// Every machine has a loopback address.
+	if ip, err := netip.ParseAddr(a.Host); a.Host == "localhost" || (err == nil && ip.IsLoopback()) {
+		machine, _ := os.Hostname()
+		a.Host += "@" + machine
+	}
+	return a
 }
 
 // openTier opens the catalog of tiered topics.

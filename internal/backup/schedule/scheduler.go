@@ -197,15 +197,13 @@ func (s *Scheduler) backUp(ctx context.Context, a *admin.Conn) error {
 }
 
 func (s *Scheduler) prune(ctx context.Context, cluster backup.Identity) error {
-	if s.cfg.Keep == 0 {
+	if s.cfg.Keep == 0 || cluster.Unconfirmed() {
 		return nil
 	}
-	plan, err := backup.PlanPruning(ctx, s.cfg.Archive, int(s.cfg.Keep))
+	plan, err := backup.PlanScheduledPruning(ctx, s.cfg.Archive, int(s.cfg.Keep), cluster)
 	if err != nil {
 		return err
 	}
-	// Other clusters in the archive have their own backupKeep. Apply spares the objects of backups that stay.
-	plan.Backups = slices.DeleteFunc(plan.Backups, func(l backup.Listed) bool { return !cluster.Owns(l.Manifest) })
 	return plan.Apply(ctx, s.cfg.Archive)
 }
 

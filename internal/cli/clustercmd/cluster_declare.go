@@ -25,8 +25,8 @@ func newClusterDeclare() *cobra.Command {
 		Short: "Say whether a data directory is a copy or the original",
 		Long: "Say whether the data directory of a stopped server is a copy or the original. A copy deletes no tiered\n" +
 			"objects or backups of its original. A server notices by itself that its files were copied.\n\n" +
-			"Use --copy before the first start on a disk snapshot, which a server cannot tell from the original.\n" +
-			"Use --original after you have moved the files to another disk, so that old objects are deleted again.",
+			"Use --copy for a disk snapshot, which a server cannot tell from an original that has a new address.\n" +
+			"Use --original after a move to another disk or address, so that old objects are deleted again.",
 		Example: "  goddard cluster declare --copy --data /mnt/snapshot/goddard",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if isCopy == isOriginal {

@@ -6,13 +6,14 @@ package provenance
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
 // Keeper holds the Record of a running store. A replica that begins empty gets all its data from its master, so it is
-// a copy if that master is one. Calls of Restore and Lead must not overlap.
+// a copy if that master is one. Calls of ServeAt, Restore and Lead must not overlap.
 type Keeper struct {
 	fsys   vfs.FS
 	root   string
@@ -39,6 +40,17 @@ func Keep(fsys vfs.FS, root, site string, empty bool) (*Keeper, error) {
 	return k, k.replace(r)
 }
 
+// ServeAt records the address of the broker. It is called once, after Keep. The Record applies even after an error.
+func (k *Keeper) ServeAt(a Address) error {
+	before := k.Record()
+	if before.Address == a {
+		return nil
+	}
+	r := before.at(a)
+	k.record.Store(&r)
+	return k.replace(r)
+}
+
 // Record returns the present Record. A nil Keeper is that of an original.
 func (k *Keeper) Record() Record {
 	if k == nil {
@@ -54,10 +66,11 @@ func (k *Keeper) Page(string) (content []byte, next string) {
 }
 
 // Restore lets a blank store adopt the tokens of its master. A mirror adopts none from its source, because it has
-// objects of its own. pages is empty if the master runs an older release.
+// objects of its own. An unconfirmed store does the same, because a master that accepts it has shown where it belongs.
+// pages is empty if the master runs an older release.
 func (k *Keeper) Restore(pages [][]byte) error {
 	own := k.Record()
-	if !own.Blank || len(pages) == 0 {
+	if (!own.Blank && !own.Unconfirmed) || len(pages) == 0 {
 		return k.Lead()
 	}
 	var master page
@@ -65,10 +78,14 @@ func (k *Keeper) Restore(pages [][]byte) error {
 		return fmt.Errorf("decode the provenance of the master: %w", err)
 	}
 	hasTokens := master.IsCopy() || len(master.Former) > 0
-	if !hasTokens || (k.site != "" && k.site != master.Site) {
+	if (!hasTokens && !own.Unconfirmed) || (k.site != "" && k.site != master.Site) {
 		return k.Lead()
 	}
+	if own.Unconfirmed && own.Token != master.Token && !slices.Contains(master.Former, own.Token) {
+		master.Former = append(master.Former, own.Token) // It may have uploaded objects as the master.
+	}
 	master.Location = own.Location
+	master.Address = own.Address
 	master.Blank = false
 	return k.replace(master.Record)
 }

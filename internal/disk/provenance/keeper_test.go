@@ -41,3 +41,53 @@ func TestWhichReplicasOfACopyAreCopies(t *testing.T) {
 		}
 	}
 }
+
+var home = Address{Host: "mq1", Port: 10911, Path: "/data"}
+
+func serveAt(t *testing.T, root string, a Address) *Keeper {
+	t.Helper()
+	k, err := Keep(vfs.OS, root, "", false)
+	must(t, err)
+	must(t, k.ServeAt(a))
+	return k
+}
+
+func TestWhichChangesOfAddressEndOwnership(t *testing.T) {
+	t.Parallel()
+	for situation, row := range map[string]struct {
+		to   Address
+		owns bool
+	}{
+		"a restart":                    {home, true},
+		"another port":                 {Address{"mq1", 20911, "/data"}, true},
+		"a renamed directory":          {Address{"mq1", 10911, "/new"}, true},
+		"another host":                 {Address{"test", 10911, "/data"}, false},
+		"a second server on that host": {Address{"mq1", 20911, "/snapshot"}, false},
+	} {
+		root := t.TempDir()
+		original := serveAt(t, root, home).Record()
+		serveAt(t, root, row.to)
+		r := serveAt(t, root, row.to).Record()
+		if r.Owns("") != row.owns || r.Owns(r.Token) != row.owns || original.Owns(r.Token) != row.owns || r.Mark("id") != "id" {
+			t.Errorf("%s: %+v", situation, r)
+		}
+		must(t, DeclareOriginal(vfs.OS, root))
+		if declared := serveAt(t, root, Address{Host: "third"}).Record(); !declared.Owns("") || !declared.Owns(r.Token) {
+			t.Errorf("%s: after the declaration: %+v", situation, declared)
+		}
+	}
+}
+
+func TestOnlyAConfirmedMasterConfirmsAReplica(t *testing.T) {
+	t.Parallel()
+	for _, masterHost := range []string{home.Host, "test"} {
+		masterRoot, root := t.TempDir(), t.TempDir()
+		serveAt(t, masterRoot, home)
+		serveAt(t, root, Address{Host: "mq2"})
+		content, _ := serveAt(t, masterRoot, Address{masterHost, home.Port, home.Path}).Page("")
+		must(t, serveAt(t, root, Address{Host: "mq4"}).Restore([][]byte{content}))
+		if r := serveAt(t, root, Address{Host: "mq4"}).Record(); r.Owns("") != (masterHost == home.Host) {
+			t.Errorf("with a master at %s, the replica is %+v", masterHost, r)
+		}
+	}
+}

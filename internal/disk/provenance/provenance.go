@@ -8,6 +8,9 @@
 // that finds itself in another directory takes a token, with which it marks what it writes to an archive. It deletes
 // only what has that mark. A store that has moved to another disk looks like a copy. It loses nothing by that, but
 // frees no old objects until an operator declares it the original.
+//
+// A disk snapshot has the same inode, so a store also records the address of its broker. At another address, it may be a
+// snapshot or the original. It is then unconfirmed: it takes a token, and deletes nothing until an operator has decided.
 package provenance
 
 import (
@@ -39,6 +42,23 @@ type Record struct {
 	Former []string `json:"former,omitempty"`
 	// Blank is true for a store that began empty, until it becomes a master or copies one. See Keeper.Restore.
 	Blank bool `json:"blank,omitempty"`
+	// Address is where the store was last served. It is zero after a declaration, which holds for the next address.
+	Address Address `json:"address,omitzero"`
+	// Unconfirmed is true if the address has changed since the store was last known to be an original or a copy.
+	Unconfirmed bool `json:"unconfirmed,omitempty"`
+}
+
+// Address is the place of a running store.
+type Address struct {
+	Host string `json:"host"`
+	Port int32  `json:"port"`
+	Path string `json:"path"`
+}
+
+// mayRunBeside reports whether two brokers can have the addresses at the same time. On one host, they need different
+// ports and different directories.
+func (a Address) mayRunBeside(other Address) bool {
+	return a.Host != other.Host || (a.Port != other.Port && a.Path != other.Path)
 }
 
 // Location identifies a directory. A field is 0 if the file system does not provide it.
@@ -51,18 +71,37 @@ func (l Location) differs(other Location) bool {
 	return l.Inode != other.Inode || (l.Created != 0 && other.Created != 0 && l.Created != other.Created)
 }
 
-// IsCopy reports whether the store is a copy.
+// IsCopy reports whether the store is a copy, or may be one.
 func (r Record) IsCopy() bool { return r.Token != "" }
 
 // Owns reports whether the store may delete what was written with a token.
-func (r Record) Owns(token string) bool { return token == r.Token || slices.Contains(r.Former, token) }
+func (r Record) Owns(token string) bool {
+	return !r.Unconfirmed && (token == r.Token || slices.Contains(r.Former, token))
+}
 
-// Mark returns an id that differs between the store and its copies. An empty id stays empty.
+// Mark returns an id that differs between the store and its copies. An empty id stays empty. A change of address keeps
+// the ids, so that the backups of a server that has only moved remain those of one cluster.
 func (r Record) Mark(id string) string {
-	if id == "" || !r.IsCopy() {
+	token := r.Token
+	if r.Unconfirmed && len(r.Ancestors) > 0 {
+		token = r.Ancestors[len(r.Ancestors)-1]
+	}
+	if id == "" || token == "" {
 		return id
 	}
-	return "copy-" + r.Token + "-" + id
+	return "copy-" + token + "-" + id
+}
+
+// at returns the Record of the store when it is served at an address. All replicas of a group get the same token from a
+// change of address, so each can delete the uploads of the others once it is declared the original.
+func (r Record) at(a Address) Record {
+	if here := r.Location; r.Address != (Address{}) && r.Address.mayRunBeside(a) && !r.Unconfirmed && !r.Blank {
+		r = r.copied(Location{}, fmt.Sprint(r.Former))
+		r.Location = here
+		r.Unconfirmed = true
+	}
+	r.Address = a
+	return r
 }
 
 // copied returns the Record of a copy. Without salt the token is always the same, even if a full disk cannot save it.

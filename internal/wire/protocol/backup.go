@@ -36,6 +36,8 @@ type BackupSnapshot struct {
 type BackupOrigin struct {
 	Cluster string `json:"cluster,omitempty"` // "": the broker has no shared metadata
 	Store   string `json:"store,omitempty"`
+	// Unconfirmed is true if the broker has changed its address, so that it may run on a snapshot of the store with these ids.
+	Unconfirmed bool `json:"unconfirmed,omitempty"`
 }
 
 // BackupStoreIDFile is the file in the directory of a store that has BackupOrigin.Store. Backups leave it out.

@@ -18,6 +18,7 @@ const (
 	IncompleteQueuesKey = "incompleteQueues"      // queues of which the segments lack messages
 	NeededSlavesKey     = "neededSlaves"          // slaves for which a SYNC_MASTER without controllers waits
 	FailedSendKey       = "failedSendTimestamp"   // time at which the broker has noticed its last failed send, in ms
+	UnconfirmedKey      = "unconfirmedOwner"      // 1 if the broker has changed its address, and may run on a disk snapshot
 	NewMasterKey        = "newMaster"             // 1 while a master may not have found the faults of its groups yet
 )
 

@@ -20,6 +20,7 @@ func (s *Source) origin() protocol.BackupOrigin {
 	}
 	o.Store = s.d.Provenance.Record().Mark(o.Store)
 	o.Cluster = s.d.Provenance.Record().Mark(o.Cluster)
+	o.Unconfirmed = s.d.Provenance.Record().Unconfirmed
 	return o
 }
 
