@@ -330,18 +330,20 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 	}
 	hidden := groupcheck.NewHiddenQueues(tables, b.log)
 	b.checker = groupcheck.New(groupcheck.Config{
-		Logger:   b.log,
-		Now:      d.Clock.Now,
-		Groups:   tables.Source(),
-		Limits:   func() groupcheck.Limits { return groupcheck.Limits(b.cfg.Load().Groups.Check) },
-		Heads:    b.pop.Heads,
-		InParent: b.view.InParent,
-		Members:  b.view.MemberTotals,
-		Totals:   b.view.Totals,
-		Lanes:    b.canary.Faults,
-		Hidden:   hidden.Faults,
-		Missing:  tables.MissingGroups,
-		Holds:    b.holds.Faults,
+		Logger:    b.log,
+		Now:       d.Clock.Now,
+		Groups:    tables.Source(),
+		Limits:    func() groupcheck.Limits { return groupcheck.Limits(b.cfg.Load().Groups.Check) },
+		Heads:     b.pop.Heads,
+		MayHave:   tables.MayHave,
+		WriteOnly: tables.WriteOnlyTopics,
+		InParent:  b.view.InParent,
+		Members:   b.view.MemberTotals,
+		Totals:    b.view.Totals,
+		Lanes:     b.canary.Faults,
+		Hidden:    hidden.Faults,
+		Missing:   tables.MissingGroups,
+		Holds:     b.holds.Faults,
 	})
 	b.windows = b.newWindows(d.Clock)
 	b.sender = b.newSender()

@@ -71,7 +71,7 @@ func (n *node) startJudge(context.Context) error {
 			if brokers := n.local.all(); len(brokers) > 0 { // The controllers may have named the cluster.
 				target.Cluster = brokers[0].Config().Identity.Cluster
 			}
-			return findings.Gather(ctx, a, target, "", findings.Query{})
+			return findings.Gather(ctx, a, target, "", findings.Query{ByJudge: true})
 		})
 		return a.Close()
 	})

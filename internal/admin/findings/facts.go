@@ -44,6 +44,7 @@ type Facts struct {
 	Conflicts  []clusteradmin.MirrorCopy
 	Backups    []clusteradmin.BackupArchive
 	Reports    []Report
+	Sightings  []Sighting
 
 	Checks    map[string]*protocol.GroupCheck // by broker group
 	ChecksErr error                           // is why some of Checks are missing
@@ -70,6 +71,11 @@ type MissingBroker struct {
 type Query struct {
 	// From selects the findings that have ended since then, besides those that last. It is zero for none.
 	From time.Time `json:"from,omitzero"`
+	// View, if set, tells the callers on a host apart. Sightings then has all of that caller.
+	View      string     `json:"view,omitempty"`
+	Sightings []Sighting `json:"sightings,omitempty"`
+	// ByJudge is true for the server that judges, which dates its findings itself.
+	ByJudge bool `json:"-"`
 }
 
 // Report is the response to GET_FINDINGS.
@@ -78,6 +84,8 @@ type Report struct {
 	Process string  `json:"process"` // is the same for all brokers of a server
 	Judges  bool    `json:"judges"`  // The server keeps the history current.
 	History History `json:"history"`
+	// Sightings has those of the query with their beginnings. Without Query.View, it has any of the caller's host.
+	Sightings []Sighting `json:"sightings,omitempty"`
 	// Confinement is the namespace to which the caller is confined, or "".
 	Confinement string `json:"confinement,omitempty"`
 	// CertificateEnd is when the first certificate of the server expires. It is zero if there is none.
@@ -87,7 +95,7 @@ type Report struct {
 }
 
 const (
-	// Timeout limits Gather.
+	// Timeout limits the search for facts in Gather.
 	Timeout = 4500 * time.Millisecond
 	// Patience is a value of admin.Config.Patience with which a frozen server leaves time to ask the others.
 	Patience = 400 * time.Millisecond
@@ -96,6 +104,14 @@ const (
 // Gather returns the facts of a cluster. A request that fails becomes a fact, too.
 // The namespace within limits what a confined caller asks for.
 func Gather(ctx context.Context, a *admin.Conn, t admin.Target, within string, q Query) *Facts {
+	f := gather(ctx, a, t, within, q)
+	if !q.ByJudge {
+		f.reportSightings(ctx, a)
+	}
+	return f
+}
+
+func gather(ctx context.Context, a *admin.Conn, t admin.Target, within string, q Query) *Facts {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
 	f := &Facts{Cluster: t.Cluster}

@@ -50,7 +50,9 @@ func Judge(f *Facts, w Words) []Finding {
 // Status returns the findings in facts, dated with the history that the facts contain.
 func Status(f *Facts, w Words, now time.Time) []Finding {
 	h, current := HistoryIn(f.Reports)
-	return Date(Judge(f, w), h, current, now)
+	list := Judge(f, w)
+	f.dateSightings(list)
+	return Date(list, h, current, now)
 }
 
 // relapseWithin is the longest pause after which a finding keeps its age, if it can relapse.

@@ -96,8 +96,9 @@ func Producers(ctx context.Context, a *admin.Conn, t admin.Target) ([]Client, er
 // Consumer is a member of a group with its own report.
 type Consumer struct {
 	protocol.Connection
-	Info *protocol.ConsumerRunningInfo // nil if the client did not respond
-	Err  error                         // why not
+	Group string                        `json:"-"`
+	Info  *protocol.ConsumerRunningInfo // nil if the client did not respond
+	Err   error                         // why not
 }
 
 // Consumers returns the state of each member of a group, sorted by client id. With stacks, the reports contain stack traces. A member
@@ -106,7 +107,7 @@ func Consumers(ctx context.Context, a *admin.Conn, members *Members, group strin
 	all := make([]Consumer, 0, len(members.Clients))
 	var ids []GroupName
 	for _, id := range slices.Sorted(maps.Keys(members.Clients)) {
-		all = append(all, Consumer{Connection: members.Clients[id]})
+		all = append(all, Consumer{Connection: members.Clients[id], Group: group})
 		ids = append(ids, GroupName(id))
 	}
 	// The errors are in the results.

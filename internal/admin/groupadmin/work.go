@@ -4,7 +4,9 @@
 package groupadmin
 
 import (
+	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -97,6 +99,15 @@ func IsHandlerStack(stack string) bool {
 	return slices.ContainsFunc(frames, func(frame string) bool { return strings.Contains(stack, frame) })
 }
 
+// handlerThread matches the name of a thread of Java's classic consumer, which has up to 100 characters of its group.
+var handlerThread = regexp.MustCompile(`ConsumeMessageThread_(\S+)_\d+`)
+
+// isOtherGroups reports whether the first line of a stack trace shows a thread of another group in the same process.
+func (m *Consumer) isOtherGroups(header string) bool {
+	name := handlerThread.FindStringSubmatch(header)
+	return name != nil && name[1] != fmt.Sprintf("%.100s", m.Group)
+}
+
 // HandlerStacks returns the stack traces of the threads in the member's process that consume a message. Goroutines that
 // have been blocked for minutes come first.
 func (m *Consumer) HandlerStacks() []string {
@@ -107,7 +118,7 @@ func (m *Consumer) HandlerStacks() []string {
 	for stack := range strings.SplitSeq(strings.TrimSpace(m.Info.Jstack), "\n\n") {
 		header, _, _ := strings.Cut(stack, "\n")
 		switch {
-		case !IsHandlerStack(stack):
+		case !IsHandlerStack(stack), m.isOtherGroups(header):
 		case strings.Contains(header, " minutes"):
 			blocked = append(blocked, stack)
 		default:

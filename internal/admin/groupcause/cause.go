@@ -36,6 +36,11 @@ func (f *Fault) stalls() bool {
 	return f.Kind == protocol.FaultBlockingMessage || f.Kind == protocol.FaultStuckMember
 }
 
+// addsUp reports whether the faults of this kind at several brokers are parts of one lag.
+func (f *Fault) addsUp() bool {
+	return f.stalls() || f.Kind == protocol.FaultFallingBehind || f.Kind == protocol.FaultUnconsumedQueue
+}
+
 // StuckMember returns the client id of the member if the fault is a protocol.FaultStuckMember, and otherwise "".
 func (f *Fault) StuckMember() string {
 	if f.Kind != protocol.FaultStuckMember || len(f.Clients) == 0 {
@@ -107,7 +112,7 @@ const (
 	RemedyNoSkip  Remedy = "no-skip"          // brokers refuse a skip, because the group has deliver.to=all
 )
 
-// merge returns one cause for each stuck member, for each topic with blocking messages, and for each other fault.
+// merge returns one cause for each stuck member, for each topic with faults that add up, and for each other fault.
 func merge(faults []Fault) []Cause {
 	type key struct{ kind, group, subject string }
 	var causes []Cause
@@ -115,7 +120,7 @@ func merge(faults []Fault) []Cause {
 	for _, f := range faults {
 		k := key{f.Kind, f.Group, cmp.Or(f.StuckMember(), f.Topic)}
 		i, known := indexOf[k]
-		if !known || !f.stalls() {
+		if !known || !f.addsUp() {
 			indexOf[k] = len(causes)
 			causes = append(causes, Cause{Fault: f, Parts: []Fault{f}})
 			continue
@@ -124,8 +129,27 @@ func merge(faults []Fault) []Cause {
 		c.Parts = append(c.Parts, f)
 		c.Since = min(c.Since, f.Since)
 		c.Waiting += f.Waiting
+		if c.Rates != nil && f.Rates != nil {
+			c.Rates = &protocol.LagRates{In: c.Rates.In + f.Rates.In, Out: c.Rates.Out + f.Rates.Out, Hindered: c.Rates.Hindered || f.Rates.Hindered}
+		}
 	}
 	return causes
+}
+
+// describeWhole gives the text the numbers of the whole cause, if its first fault has only a part.
+func (c *Cause) describeWhole() {
+	switch {
+	case len(c.Parts) == 1 && c.Waiting == c.Parts[0].Waiting:
+	case c.Rates == nil:
+		c.Text += fmt.Sprintf("; in all topics and at all brokers, %d wait", c.Waiting)
+	default:
+		remedy := "more members or faster handlers help"
+		if c.Rates.Hindered {
+			remedy = "resolve the other faults of the group first, or raise its quota"
+		}
+		c.Text = fmt.Sprintf("the group falls behind in topic %s, where %d messages are unread; at %s, %.1f per second arrive, "+
+			"and %.1f are consumed; %s", c.Topic, c.Waiting, strings.Join(c.Brokers(), ", "), c.Rates.In, c.Rates.Out, remedy)
+	}
 }
 
 // withoutSymptoms removes the growing lags that a blocker or a hung handler explains, at whichever broker.

@@ -47,6 +47,34 @@ func TestEachCauseIsNamedOnce(t *testing.T) {
 	}
 }
 
+func TestGrowingLagHasOneCause(t *testing.T) {
+	t.Parallel()
+	var faults []Fault
+	for _, broker := range []string{"a", "b"} {
+		f := fault(protocol.FaultFallingBehind, broker, "T", "")
+		f.Rates = &protocol.LagRates{In: 3, Out: 1}
+		faults = append(faults, f)
+	}
+	causes := merge(faults)
+	causes[0].describeWhole()
+	const want = "where 20 messages are unread; at a, b, 6.0 per second arrive, and 2.0 are consumed"
+	if len(causes) != 1 || !strings.Contains(causes[0].Text, want) || faults[0].Rates.In != 3 {
+		t.Errorf("the causes are %+v", causes)
+	}
+}
+
+func TestStacksOfOtherGroupsAreLeftOut(t *testing.T) {
+	t.Parallel()
+	var stacks []string
+	for _, thread := range []string{"ConsumeMessageThread_G_1", "ConsumeMessageThread_G_2_1", "ConsumeMessageThread_3"} {
+		stacks = append(stacks, thread+" TID: 7 STATE: WAITING\nConsumeRequest.run(")
+	}
+	m := groupadmin.Consumer{Group: "G", Info: &protocol.ConsumerRunningInfo{Jstack: strings.Join(stacks, "\n\n")}}
+	if got := m.HandlerStacks(); !slices.Equal(got, []string{stacks[0], stacks[2]}) {
+		t.Errorf("the stacks are %q", got)
+	}
+}
+
 func TestRemedyOfAPoppedMessage(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {

@@ -38,6 +38,8 @@ type Reports map[string]*groupadmin.Consumer
 type groupState struct {
 	members Reports
 	toAll   bool // it has deliver.to=all
+	// left has the involved clients that are known not to be members any more.
+	left map[string]bool
 }
 
 // Causes returns the causes of faults, sorted by their rank, and the reports of the members involved, by group. The
@@ -48,7 +50,11 @@ func (f *Finder) Causes(ctx context.Context, faults []Fault) ([]Cause, map[strin
 	causes := merge(faults)
 	slices.SortStableFunc(causes, func(a, b Cause) int { return cmp.Compare(a.Rank(), b.Rank()) })
 	groups := f.askGroups(ctx, causes)
+	// A member that has died since the broker's check is not stuck, and its message is not to blame.
+	causes = slices.DeleteFunc(causes, func(c Cause) bool { return groups[c.Group].left[c.StuckMember()] })
+	f.readWholeLags(ctx, causes)
 	for i := range causes {
+		causes[i].describeWhole()
 		if c := &causes[i]; c.stalls() {
 			c.setBlockers(groups[c.Group])
 		}
@@ -62,6 +68,29 @@ func (f *Finder) Causes(ctx context.Context, faults []Fault) ([]Cause, map[strin
 		reports[name] = g.members
 	}
 	return withoutSymptoms(causes), reports
+}
+
+// readWholeLags gives the first causes that are growing lags the lag at all brokers, also where it does not grow.
+func (f *Finder) readWholeLags(ctx context.Context, causes []Cause) {
+	var behind []*Cause
+	for i := range causes {
+		if causes[i].Rates != nil && len(behind) < maxGroups {
+			behind = append(behind, &causes[i])
+		}
+	}
+	parallel.For(maxParallel, len(behind), func(i int) {
+		c := behind[i]
+		stats, err := groupadmin.Backlog(ctx, f.Admin, f.Target, c.Group, protocol.FewLightQueues)
+		if err != nil {
+			return
+		}
+		brokers := c.Brokers()
+		for q, o := range stats.OffsetTable {
+			if q.Topic == c.Topic && !slices.Contains(brokers, q.BrokerName) {
+				c.Waiting += o.Lag()
+			}
+		}
+	})
 }
 
 // askGroups returns the state of the first groups that are stalled.
@@ -90,14 +119,18 @@ func (f *Finder) askGroups(ctx context.Context, causes []Cause) map[string]group
 }
 
 func (f *Finder) askGroup(ctx context.Context, group string, clients []string) groupState {
-	g := groupState{members: Reports{}}
+	g := groupState{members: Reports{}, left: map[string]bool{}}
 	configs, _ := groupadmin.Group(ctx, f.Admin, f.Target, group)
 	for _, c := range configs {
 		g.toAll = g.toAll || c.DeliversToAll()
 	}
-	members, _ := groupadmin.ReadMembers(ctx, f.Admin, f.Target, group)
+	members, err := groupadmin.ReadMembers(ctx, f.Admin, f.Target, group)
 	if members == nil {
 		return g
+	}
+	for _, id := range clients {
+		_, connected := members.Clients[id]
+		g.left[id] = id != "" && !connected && err == nil
 	}
 	maps.DeleteFunc(members.Clients, func(id string, _ protocol.Connection) bool {
 		return !slices.Contains(clients, id) || slices.Contains(f.Silent, id)

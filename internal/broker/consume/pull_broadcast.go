@@ -47,6 +47,11 @@ func (h *Reader) recordBroadcast(p *attempt) {
 		at = p.result.Next
 	}
 	h.d.Broadcast.Pulled(&p.puller, at)
+	// Java 4 forgets the correction, and would ask for the same offset for ever. It does follow a result without messages.
+	outside := p.answer.Code == protocol.PullOffsetMoved && p.result.Status != store.OffsetReset
+	if outside && h.d.Broadcast.Correct(&p.puller, p.requested()) {
+		p.answer.Code = protocol.PullRetryImmediately
+	}
 }
 
 // startsLate sets a result without messages that makes a client in the mode BROADCASTING go back, if it has begun at the

@@ -84,8 +84,6 @@ func causeText(c *groupcause.Cause) string {
 	case c.Hangs:
 		return fmt.Sprintf("the handler of client %s has not returned from an earlier message, with %s behind it: "+
 			"a skip does not help, the member needs a restart", c.StuckMember(), render.Counted(c.Waiting, "message"))
-	case len(c.Blockers) == 0 && len(c.Parts) > 1:
-		return fmt.Sprintf("%s; in all topics and at all brokers, %d wait", c.Text, c.Waiting)
 	case len(c.Blockers) == 0:
 		return c.Text
 	}

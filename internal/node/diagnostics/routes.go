@@ -53,6 +53,8 @@ type Deps struct {
 
 // Service answers the requests of a process.
 type Service struct {
+	sightings findings.Sightings
+
 	d          Deps
 	routes     []router.Route
 	collecting chan struct{} // has an element while metrics are collected
@@ -122,7 +124,10 @@ func (s *Service) findings(x *remoting.Exchange, q findings.Query) ([]byte, erro
 		r.SmallDisk = ""
 		r.Confinement = guard.ConfinementOf(caller)
 		r.History = slices.DeleteFunc(r.History, func(e findings.Episode) bool { return !maySee(guard, caller, e.Finding) })
+		return json.Marshal(r)
 	}
+	host := x.Conn.RemoteAddrPort().Addr().String()
+	r.Sightings = s.sightings.Answer(host, q, time.Now())
 	return json.Marshal(r)
 }
 

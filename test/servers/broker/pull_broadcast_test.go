@@ -62,6 +62,9 @@ func TestBroadcastPulls(t *testing.T) {
 	if got := r.broadcastOffset(topic, g); got != 4 {
 		t.Errorf("the group is at %d", got)
 	}
+	if got := pull(a, 99); got != "20OFFSET_OVERFLOW_BADLY 5 0 5" {
+		t.Errorf("a client that has forgotten the correction gets %s", got)
+	}
 	if got := string(r.success(protocol.QueryTopicConsumeByWho, ext{"topic": topic}).Body); got != `{"groupList":["`+g+`"]}` {
 		t.Errorf("groups %s", got)
 	}

@@ -43,6 +43,8 @@
 //     within 15 s. The check is in service_test.go.
 //   - With three replicas, a flipped bit in any file of one server changes nothing for clients. The check is in
 //     fault_flip_test.go.
+//   - After the repair, 'goddard status' needs no person, and no story of a message claims a success that has not
+//     happened. The checks are in judge_test.go. Losses and stranded messages have findings (scenario_judge_test.go).
 //   - A new master knows the clients of the old one. The check is in known_clients_test.go.
 //   - In a rolling restart, no send fails and no delivery takes more than 5 s. The check is in rolling_restart_test.go.
 //

@@ -159,6 +159,8 @@ func (w *world) story() {
 			f.check(w)
 		}
 	}
+	w.judgeStatus()
+	w.judgeTraces()
 	w.logf("passed: %s", w.model.summary())
 }
 

@@ -365,6 +365,8 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 	}
 	if !x.uncounted {
 		m.ReconsumeTimes = int32(min(int64(r.ReconsumeTimes)+int64(x.redeliveries)+1, math.MaxInt32))
+		// The last attempt has given no reason. That of an earlier one would mislead.
+		m.Properties = message.NormalizeProperties(nil, m.Properties, message.PropFailureReason)
 	}
 	own := len(m.Properties)
 	setDefault(message.PropFirstPopTime, strconv.FormatInt(x.popTime, 10))

@@ -61,6 +61,8 @@ type broadcaster struct {
 type broadcastQueue struct {
 	offset  int64
 	proxied bool // the last pull of this queue came through a proxy
+	// corrected is one more than the offset that the client was last told to leave, or 0.
+	corrected int64
 }
 
 // maxBroadcasters is the maximum number of clients, counted per topic. More clients are not tracked. The limit is needed
@@ -144,7 +146,23 @@ func (b *Broadcast) Pulled(p *Puller, offset int64) {
 	if !seen {
 		q.offset = offset
 	}
-	c.queues[p.Queue] = broadcastQueue{offset: max(q.offset, offset), proxied: p.Proxied}
+	c.queues[p.Queue] = broadcastQueue{offset: max(q.offset, offset), proxied: p.Proxied, corrected: q.corrected}
+}
+
+// Correct records that a client is told to leave an offset, and reports whether it has been told so before. It is
+// called after Pulled.
+func (b *Broadcast) Correct(p *Puller, asked int64) (again bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	c := b.clients[broadcasting{p.Topic, p.Group}][p.Client]
+	if c == nil || asked < 0 {
+		return false
+	}
+	q := c.queues[p.Queue]
+	again = q.corrected == asked+1
+	q.corrected = asked + 1
+	c.queues[p.Queue] = q
+	return again
 }
 
 // broadcastEvery is the interval at which progress is committed (RocketMQ: the same).

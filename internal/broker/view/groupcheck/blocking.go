@@ -39,6 +39,13 @@ func (p *pass) checkHeads() {
 	for _, h := range p.cfg.Heads(p.limits.Stuck / 30) { // leaves out nearly all messages of healthy groups
 		since := cmp.Or(before[keyOf(&h)], p.now.Add(-h.Age))
 		p.heads[keyOf(&h)] = since
+		// A message is to blame only if it has failed before, or if somebody is there who may work on it.
+		if !p.cfg.MayHave(&h, since.Add(p.limits.Stuck/2)) {
+			if h.Deliveries == 1 {
+				continue
+			}
+			h.Client = ""
+		}
 		// A simple consumer may use the invisible time that it has asked for, as long as nothing waits.
 		if harmless := h.Deliveries == 1 && h.Waiting == 0 && h.Client == ""; !harmless && p.now.Sub(since) >= p.limits.Stuck {
 			k := key{group: h.Group, topic: h.Topic}
@@ -51,6 +58,21 @@ func (p *pass) checkHeads() {
 	for k, heads := range blocking {
 		p.reportBlocking(k.group, k.topic, heads)
 	}
+}
+
+// MayHave reports whether the consumer that has received a message may still be connected. One without heartbeats shows
+// itself only by popping after a time.
+func (t *Tables) MayHave(h *pop.Head, popsAfter time.Time) bool {
+	members := t.Members.Consumers(h.Group)
+	switch {
+	case members != nil && h.Client != "":
+		_, connected := members.Find(h.Client)
+		return connected
+	case members != nil || h.Client != "":
+		return members != nil
+	}
+	last := t.Offsets.Progress(nil, h.Topic, h.Group, h.QueueID+1)[h.QueueID]
+	return last.PulledAt > popsAfter.UnixNano()
 }
 
 // RecheckHeads updates the blocking messages between two checks, and keeps the other faults.

@@ -31,6 +31,8 @@ type Config struct {
 	// Heads and InParent are the methods of pop.Service and groupview.View. If Heads is nil, no blocking messages are found.
 	Heads    func(minAge time.Duration) []pop.Head
 	InParent func(groupview.Place) (groupview.Place, bool)
+	// MayHave is Tables.MayHave. It is needed with Heads.
+	MayHave func(h *pop.Head, popsAfter time.Time) bool
 	// Members, if set, is groupview.View.MemberTotals.
 	Members func(group, topic string) []groupview.MemberTotal
 	// Totals is groupview.View.Totals. It is called for the topics in Group.Consumes.
@@ -41,6 +43,8 @@ type Config struct {
 	Hidden func() []protocol.GroupFault
 	// Missing, if set, is Tables.MissingGroups.
 	Missing func() []protocol.GroupFault
+	// WriteOnly, if set, is Tables.WriteOnlyTopics.
+	WriteOnly func() []protocol.GroupFault
 	// Holds, if set, returns the faults of groups whose unread messages fill the disk.
 	Holds func() []protocol.GroupFault
 }
@@ -140,6 +144,7 @@ func (c *Checker) Check(now time.Time) {
 		p.addFrom(c.cfg.Lanes)
 		p.addFrom(c.cfg.Hidden)
 		p.addFrom(c.cfg.Missing)
+		p.addFrom(c.cfg.WriteOnly)
 		p.addFrom(c.cfg.Holds)
 	} else {
 		p.now, c.heads = time.Time{}, nil

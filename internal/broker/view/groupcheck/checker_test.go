@@ -85,7 +85,7 @@ const conn1, conn2 = 11, 12
 func aGroup() *Group {
 	return &Group{
 		Name: "G", Members: []Member{{"c1", conn1}, {"c2", conn2}}, CheckProgress: true,
-		Topics:    []Topic{{"T", []Queue{{0, 10, 4, true, 0, 0}, {0, 10, 10, true, 0, 0}}}},
+		Topics:    []Topic{{"T", []Queue{{0, 10, 4, true, 0, 0, 10}, {0, 10, 10, true, 0, 0, 10}}}},
 		LockOwner: func(_, _ string, _ int32) string { return "" },
 	}
 }
@@ -215,6 +215,29 @@ func TestProgress(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestOnlyAReceivedMessageIsBlamed(t *testing.T) {
+	t.Parallel()
+	for situation, row := range map[string]struct {
+		pulled int64
+		by     uint64
+		blamed int
+	}{
+		"the owner of the lock has the message": {10, conn1, 1},
+		"the owner has stopped reading":         {4, conn1, 0},
+		"only an earlier owner has had it":      {10, conn2, 0},
+	} {
+		g := aGroup()
+		g.LockOwner = func(_, _ string, _ int32) string { return "c1" }
+		f := newFixture(g)
+		q := &g.Topics[0].Queues[0]
+		q.Pulled, q.PulledAt, q.PulledBy = row.pulled, f.now.UnixNano(), row.by
+		f.check(0)
+		if got := f.check(time.Hour); got != "stuck_member T queue 0 of c1" || len(f.Faults("G").Faults[0].Blocking) != row.blamed {
+			t.Errorf("%s: %+v", situation, f.Faults("G").Faults)
+		}
 	}
 }
 

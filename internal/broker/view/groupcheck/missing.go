@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -24,12 +25,7 @@ func (t *Tables) MissingGroups() (faults []protocol.GroupFault) {
 				continue
 			}
 			f := protocol.GroupFault{Kind: protocol.FaultMissingGroup, Group: group, Topic: name}
-			for id := range min(topic.ReadQueueNums, protocol.MaxQueues) {
-				var q Queue
-				q.First, q.End = t.Store.QueueRange(name, id)
-				q.Committed, q.HasCommitted = t.Offsets.Query(name, group, id)
-				f.Waiting += q.waiting()
-			}
+			f.Waiting = t.waiting(group, &topic.TopicConfig)
 			f.Text = fmt.Sprintf("broker %s does not have the group, so its members get no messages of topic %s there; "+
 				"messages that wait: %d; run 'goddard group create %s --broker %[1]s', with the settings that the group "+
 				"has at other brokers", t.Broker, name, f.Waiting, group)
@@ -37,4 +33,38 @@ func (t *Tables) MissingGroups() (faults []protocol.GroupFault) {
 		}
 	}
 	return faults
+}
+
+// WriteOnlyTopics returns a fault for each topic with unread messages that its connected subscribers may not read.
+func (t *Tables) WriteOnlyTopics() (faults []protocol.GroupFault) {
+	if !t.Master() {
+		return nil
+	}
+	t.Members.EachConsumers(func(c *group.Consumers) {
+		for name := range c.Subscriptions {
+			topic := t.Topics.Get(name)
+			if topic == nil || protocol.CanRead(topic.Perm) || protocol.IsPredefinedGroup(c.Group) {
+				continue
+			}
+			f := protocol.GroupFault{Kind: protocol.FaultHiddenMessages, Group: c.Group, Topic: name}
+			f.Waiting = t.waiting(c.Group, &topic.TopicConfig)
+			f.Text = fmt.Sprintf("topic %s is write-only or closed, so the group gets none of its messages; messages that wait: %d; "+
+				"run 'goddard topic update %[1]s --perm rw'", name, f.Waiting)
+			if f.Waiting > 0 {
+				faults = append(faults, f)
+			}
+		}
+	})
+	return faults
+}
+
+// waiting returns the number of messages in a topic that a group has not consumed.
+func (t *Tables) waiting(group string, topic *protocol.TopicConfig) (n int64) {
+	for id := range min(topic.ReadQueueNums, protocol.MaxQueues) {
+		var q Queue
+		q.First, q.End = t.Store.QueueRange(topic.TopicName, id)
+		q.Committed, q.HasCommitted = t.Offsets.Query(topic.TopicName, group, id)
+		n += q.waiting()
+	}
+	return n
 }

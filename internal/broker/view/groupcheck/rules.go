@@ -263,7 +263,12 @@ func (p *pass) checkQueue(g *Group, t *Topic, id int32, since time.Time, faults 
 		faults.add(protocol.FaultUnconsumedQueue, "", lockOwner, id, q, waiting, since)
 	case g.Coordinated && noProgress < coordinatedPatience*p.limits.Stuck:
 	case consumer != "" && noProgress >= p.limits.Stuck:
-		faults.add(protocol.FaultStuckMember, consumer, "", id, q, waiting, since).addBlocking(g, t, id, waiting)
+		f := faults.add(protocol.FaultStuckMember, consumer, "", id, q, waiting, since)
+		if g.Coordinated || hasReceived(g, q, consumer) { // The pulls of Kafka's clients do not show their member.
+			f.addBlocking(g, t, id, waiting)
+		} else {
+			f.unreceived++
+		}
 	}
 }
 
@@ -278,6 +283,12 @@ func consumerOf(g *Group, q *Queue, lockOwner string) string {
 	return ""
 }
 
+// hasReceived reports whether a member has pulled the first unfinished message of a queue. One that has only locked the
+// queue may have stopped reading it, and then the message is not to blame.
+func hasReceived(g *Group, q *Queue, member string) bool {
+	return consumerOf(g, q, "") == member && q.Pulled > q.End-q.waiting()
+}
+
 // queueFaults are the faults in the queues of a topic. Queues with the same kind of fault and the same client share one.
 type queueFaults []*queueFault
 
@@ -289,6 +300,7 @@ type queueFault struct {
 	since        time.Time // the earliest
 	pulled       int64     // time of the latest pull, ns; 0: none
 	blocking     []protocol.BlockingMessage
+	unreceived   int // queues whose first waiting message the client has not pulled
 }
 
 func (all *queueFaults) add(kind, client, lockOwner string, id int32, q *Queue, waiting int64, since time.Time) *queueFault {
@@ -334,7 +346,9 @@ func (f *queueFault) report(group, topic string, now time.Time) protocol.GroupFa
 	case f.client != "":
 		r.Clients = []string{f.client}
 		r.Text = "client " + f.client + " commits no progress in " + where
-		if now.Sub(time.Unix(0, f.pulled)) > maxPullInterval {
+		if f.unreceived == len(f.queues) {
+			r.Text += ": it has not fetched them from this broker; if it has only kept its lock, another member continues when that expires"
+		} else if now.Sub(time.Unix(0, f.pulled)) > maxPullInterval {
 			r.Text += ": it is paused, or its message handler does not return"
 		}
 	case f.lockOwner != "":

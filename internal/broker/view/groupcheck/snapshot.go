@@ -62,6 +62,7 @@ type Queue struct {
 	HasCommitted bool   // the group has a committed offset
 	PulledAt     int64  // time of the group's last pull, ns since 1970; 0: none since the broker started
 	PulledBy     uint64 // connection id of that pull
+	Pulled       int64  // offset behind the messages that the group has received, if PulledAt is not 0
 }
 
 // waiting returns the number of messages that the group has not consumed.

@@ -185,6 +185,7 @@ func (r *reader) readQueues(group string, t *topic.Config) []Queue {
 		first, end := r.Store.QueueRange(t.TopicName, int32(q))
 		r.queues = append(r.queues, Queue{
 			First: first, End: end, Committed: p.Committed, HasCommitted: p.Known, PulledAt: p.PulledAt, PulledBy: p.PulledBy,
+			Pulled: p.Pulled,
 		})
 	}
 	return r.queues[from:len(r.queues):len(r.queues)]

@@ -5,6 +5,7 @@ package groupops
 
 import (
 	"cmp"
+	"strings"
 
 	"github.com/goddard-mq/goddard/internal/admin/groupcause"
 	"github.com/goddard-mq/goddard/internal/console/api"
@@ -22,7 +23,7 @@ func FaultText(c *api.Call, f *groupcause.Cause) string {
 	case f.Rates == nil:
 		return f.Text
 	}
-	text := c.Say("The group falls behind in topic %s at %s.", f.Topic, f.Broker) + " " +
+	text := c.Say("The group falls behind in topic %s at %s.", f.Topic, strings.Join(f.Brokers(), ", ")) + " " +
 		c.Say("Messages arrive faster than they are consumed: %s per second in, %s out.", display.Rate(f.Rates.In), display.Rate(f.Rates.Out))
 	if !f.Rates.Hindered {
 		text += " " + c.Say("More members or faster handlers help.")

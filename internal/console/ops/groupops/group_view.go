@@ -95,6 +95,8 @@ type memberRow struct {
 	Subscriptions []string  `json:"subscriptions" doc:"subscriptions of the member, each in the form TOPIC: FILTER"`
 	Odd           bool      `json:"differs" doc:"true if the member's subscriptions differ from those of most members; set only in the member list of a group"`
 	PausedBy      string    `json:"pausedBy,omitempty" doc:"client id or host with which the member was paused; set only in the member list of a group"`
+
+	ordered bool // is true if the member consumes in order
 }
 
 // OfKafka reports whether the member is a client of Kafka, about which little is known.
@@ -274,6 +276,7 @@ func (p *GroupPage) setMembers(consumers []groupadmin.Consumer) {
 
 // fill sets what a member has reported.
 func (m *memberRow) fill(info *protocol.ConsumerRunningInfo) {
+	m.ordered = info.Properties[protocol.PropConsumeOrderly] == "true"
 	for mq, q := range info.MQTable {
 		if !q.Droped && !protocol.IsRetryTopic(mq.Topic) {
 			m.Queues++
@@ -296,6 +299,18 @@ func (m *memberRow) fill(info *protocol.ConsumerRunningInfo) {
 	slices.Sort(m.Subscriptions)
 }
 
+// mostQueues returns the highest number of queues in a topic of the group.
+func (p *GroupPage) mostQueues() (most int) {
+	counts := map[string]int{}
+	for _, q := range p.Queues {
+		if !protocol.IsRetryTopic(q.Topic) {
+			counts[q.Topic]++
+			most = max(most, counts[q.Topic])
+		}
+	}
+	return most
+}
+
 // olderThanReset reports whether a member still works on messages that it received before the offsets were reset.
 func (p *GroupPage) olderThanReset() bool {
 	return slices.ContainsFunc(p.Queues, func(q groupQueue) bool { return q.Older })
@@ -309,7 +324,7 @@ func (p *GroupPage) explain(c *api.Call, causes []groupcause.Cause, pops bool) {
 	if !p.Enabled {
 		add(api.LevelError, "Consumption is disabled in the settings of the group.")
 	}
-	if p.Members == 0 && p.Lag > 0 && len(p.Blocked) == 0 {
+	if p.Members == 0 && p.Lag > 0 && (len(p.Blocked) == 0 || p.Blocked[0].Deliveries != 1) { // A first delivery shows a consumer.
 		add(api.LevelError, "No consumer is connected. Messages wait until one starts.")
 	}
 	if p.Throttled > 0 {
@@ -334,9 +349,9 @@ func (p *GroupPage) explain(c *api.Call, causes []groupcause.Cause, pops bool) {
 			add(api.LevelWarning, "Member %s does not report its state: %s.", m.Client, m.Error)
 		case slices.ContainsFunc(p.Blocked, func(b blockedQueue) bool { return b.Member == m.Client }):
 		case p.waitsAfterSkip(m.Client), slices.ContainsFunc(causes, func(f groupcause.Cause) bool { return f.Hangs && f.StuckMember() == m.Client }):
-		case m.Failed > m.OK:
+		case m.Failed > m.OK && (!m.ordered || p.Lag > 0): // An ordered member that has no lag is past its failures.
 			add(api.LevelError, "Member %s fails on most messages. The dead letters and the retry topic show the reasons.", m.Client)
-		case m.Queues == 0 && !pops && p.Model != string(protocol.Broadcasting):
+		case m.Queues == 0 && !pops && p.Model != string(protocol.Broadcasting) && p.Members > p.mostQueues():
 			add(api.LevelWarning, "Member %s has no queue: there are more members than queues. Add queues to the topic, or stop the member.", m.Client)
 		}
 	}
