@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/hold"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual/brokerparts"
@@ -113,6 +114,20 @@ func TestTopicWithoutGroups(t *testing.T) {
 			m.Want("needed by", m.needs(), "")
 		})
 	}
+}
+
+func TestStartPositionIsOnlySpare(t *testing.T) {
+	t.Parallel()
+	withMaster(t, "a new group has read from offset 5 on, and has committed nothing", func(m *master) {
+		m.Send("orders", 0, 5)
+		expire(m)
+		m.Commit("orders", "billing", 8)
+		m.PutGroup("trial")
+		m.Offsets.SetPulled([]byte("orders"), []byte("trial"), 0, offset.Pull{From: 5, Next: 8})
+		m.Offsets.NoteStart("orders", "trial", 0, 5)
+		m.Want("wanted", m.wanted(), "orders 5 5 8 8 spare below 8")
+		m.Want("needed by", m.needs(), "")
+	})
 }
 
 func TestVisitorLetsNoExpiredFileGo(t *testing.T) {
