@@ -184,9 +184,12 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 			Started: cmp.Or(d.started, time.Now()),
 			Version: d.Version,
 
-			Refused:     b.holds.Refused,
-			IsNewMaster: b.holds.IsNewMaster,
-			Incomplete:  func() int64 { return b.tier.Segments.Status().IncompleteQueues },
+			Refused:      b.holds.Refused,
+			IsNewMaster:  b.holds.IsNewMaster,
+			Lost:         b.lost,
+			Provenance:   b.provenance,
+			Transactions: b.transactions,
+			Incomplete:   func() int64 { return b.tier.Segments.Status().IncompleteQueues },
 		},
 		assign: &clients.AssignHandler{
 			Config:  b.cfg,

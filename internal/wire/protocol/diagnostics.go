@@ -15,6 +15,8 @@ const (
 // These are names in the extended runtime information of a broker. Each is absent if its value is 0.
 const (
 	UndecidedKey        = "undecidedTransactions" // transactions that the master has given up within RecentMinutes
+	UnaskedKey          = "unaskedTransactions"   // transactions whose check is overdue, because no producer can be asked
+	UnaskedGroupKey     = "unaskedProducerGroup"  // the producer group with most of these
 	IncompleteQueuesKey = "incompleteQueues"      // queues of which the segments lack messages
 	NeededSlavesKey     = "neededSlaves"          // slaves for which a SYNC_MASTER without controllers waits
 	FailedSendKey       = "failedSendTimestamp"   // time at which the broker has noticed its last failed send, in ms

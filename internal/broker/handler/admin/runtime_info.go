@@ -21,20 +21,24 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/broker/deferred/delay"
+	"github.com/goddard-mq/goddard/internal/broker/deferred/transaction"
 	"github.com/goddard-mq/goddard/internal/broker/handler"
 	"github.com/goddard-mq/goddard/internal/broker/replica/replication"
 	"github.com/goddard-mq/goddard/internal/broker/replica/role"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/table/stats"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/lost"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/tier"
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/budget/usage"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/disk/provenance"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -54,6 +58,10 @@ type RuntimeHandler struct {
 	Started time.Time
 	Version string // of Goddard
 	Access  string // see protocol.AccessControlKey
+
+	Lost         *lost.Ledger
+	Provenance   *provenance.Keeper
+	Transactions *transaction.Manager
 
 	// Refused is hold.Service.Refused.
 	Refused func() map[string]int64
@@ -122,6 +130,7 @@ func (h *RuntimeHandler) Serve(x *remoting.Exchange) (*remoting.Command, error) 
 		if n := h.Incomplete(); n > 0 {
 			t.number(protocol.IncompleteQueuesKey, n)
 		}
+		h.addFaults(t)
 		if n := h.undecided(x.Context()); n > 0 {
 			t.number(protocol.UndecidedKey, n)
 		}
@@ -144,6 +153,23 @@ func (h *RuntimeHandler) Serve(x *remoting.Exchange) (*remoting.Command, error) 
 		}
 	}
 	return handler.JSON(protocol.KVTable{Table: t}), nil
+}
+
+// addFaults adds the lost messages, a doubt about the store's identity, and the transactions that nobody can be asked about.
+func (h *RuntimeHandler) addFaults(t table) {
+	if recent := h.Lost.Recent(); len(recent) > 0 {
+		t.text(protocol.LostKey, string(javajson.Marshal(recent, javajson.Standard)))
+	}
+	if h.Provenance.Record().Unconfirmed {
+		t.number(protocol.UnconfirmedKey, 1)
+	}
+	if !h.Role.Leads() {
+		return
+	}
+	if n, group := h.Transactions.Unasked(); n > 0 {
+		t.number(protocol.UnaskedKey, n)
+		t.text(protocol.UnaskedGroupKey, group)
+	}
 }
 
 // lastFailure returns the value of protocol.FailedSendKey for the present number of failed sends. The result is late by up
