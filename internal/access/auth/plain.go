@@ -70,6 +70,8 @@ func ParsePlain(name string, text []byte) (Plain, error) {
 				"; accounts, their permissions and globalWhiteRemoteAddresses are lists, and no key may occur twice"
 		} else if strings.Contains(why, "anchor") {
 			why = quoted.ReplaceAllString(why, "") + "; a value that begins with * needs quotes"
+		} else {
+			why += "; YAML allows no tabs or no-break spaces in place of spaces"
 		}
 		return Plain{}, fmt.Errorf("%s is not a valid ACL file: %s", name, config.Excerpt(strings.TrimPrefix(why, "yaml: ")))
 	}
