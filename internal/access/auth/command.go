@@ -38,7 +38,7 @@ type Command struct {
 	Secret   string        `json:"secret,omitempty"`
 	Grace    time.Duration `json:"grace,omitempty"`
 	Entries  []Entry       `json:"entries,omitempty"`
-	// KeepConfined refuses a change that would end the user's confinement. Servers of version 1.1 ignore it.
+	// KeepConfined refuses a change that would end the user's confinement.
 	KeepConfined bool `json:"keepConfined,omitempty"`
 }
 

@@ -164,9 +164,8 @@ func (s *Server) cookieUser(r *http.Request) (account.User, bool) {
 
 // startSession returns the cookie for a user who has logged in.
 func (s *Server) startSession(ctx context.Context, u account.User) string {
-	s.Watcher.PrepareSharing(ctx)
 	cookie, err := s.Sessions.Start(ctx, u.Name, u.Changed)
-	if err != nil && !errors.Is(err, shared.ErrNotYet) {
+	if err != nil {
 		s.Log.Warn("a login to the console does not work at other servers yet, retrying", "user", u.Name, "err", err)
 	}
 	return cookie
