@@ -7,14 +7,12 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
-	"errors"
 	"net/http"
 	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/console/account"
 	"github.com/goddard-mq/goddard/internal/console/api"
-	"github.com/goddard-mq/goddard/internal/console/shared"
 	"github.com/goddard-mq/goddard/internal/console/view"
 )
 

@@ -65,7 +65,7 @@ func explainAccess(err error) error {
 	case errors.Is(err, protocol.ErrAccessOff):
 		return errAccessOff
 	case e.Code == protocol.RequestCodeNotSupported:
-		return apierror.Refused(http.StatusConflict, "These brokers are RocketMQ or an earlier release: manage their users with mqadmin.")
+		return apierror.Refused(http.StatusConflict, "These brokers are RocketMQ: manage their users with mqadmin.")
 	case e.Code == protocol.InvalidParameter:
 		return apierror.Invalid("%v", e.Remark)
 	}

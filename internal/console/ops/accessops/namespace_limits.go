@@ -52,7 +52,7 @@ func ListNamespaces(ctx context.Context, c *api.Call, in *namespacesQuery) (*nam
 	list := &namespaceList{Namespaces: []namespaceRow{}}
 	all, err := accessadmin.Namespaces(ctx, c.Admin, c.Target, c.Namespace)
 	if errors.Is(err, accessadmin.ErrNoNamespaceLimits) {
-		c.Warnings = append(c.Warnings, c.Say("Limits of namespaces need brokers of Goddard 1.2 or later."))
+		c.Warnings = append(c.Warnings, c.Say("Java brokers have no limits of namespaces."))
 		return list, nil
 	}
 	for _, n := range all {

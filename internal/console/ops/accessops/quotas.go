@@ -27,7 +27,7 @@ type quotasQuery struct {
 func ListQuotas(ctx context.Context, c *api.Call, in *quotasQuery) (*quotaList, error) {
 	listing, err := accessadmin.Quotas(ctx, c.Admin, c.Target)
 	if errors.Is(err, accessadmin.ErrNoQuotas) {
-		c.Warnings, err = append(c.Warnings, c.Say("These brokers have no quotas: they are RocketMQ, or an earlier release.")), nil
+		c.Warnings, err = append(c.Warnings, c.Say("These brokers have no quotas: they are RocketMQ.")), nil
 	}
 	api.Sort(c, listing.Quotas, in.Sort, in.Ordering,
 		api.LowestFirst("name", func(q quota.Quota) string { return q.Name }),
