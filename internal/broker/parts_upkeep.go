@@ -109,7 +109,7 @@ func (b *Broker) raiseFormatForCompaction(ctx context.Context) error {
 		if len(topics) == 0 {
 			continue
 		}
-		if err := b.format.Require(dataformat.V4); err != nil {
+		if err := b.format.Require(dataformat.Reversible); err != nil {
 			older.Failed(b.log, slog.LevelWarn, "another broker of the group may not keep the last values of compacted topics: do not make it the master",
 				"topic", topics[0], "err", err)
 			pause = 10 * time.Second
@@ -372,7 +372,7 @@ type tierLog struct {
 	offsets *offset.Table // its file says which state records the tables contain
 }
 
-func (l tierLog) Allow() error { return l.format.Require(dataformat.Tier) }
+func (l tierLog) Allow() error { return l.format.Require(dataformat.Reversible) }
 
 func (l tierLog) Record(change []byte) (wait func() error) {
 	if !l.state.Recording() {

@@ -184,7 +184,6 @@ func (r *resending) Execute(ctx context.Context, _ *change.Plan) ([]admin.Broker
 		return nil, err
 	}
 	followed, _ := messageadmin.Follow(ctx, c.Admin, c.Target, job) // without it, the outcome is unknown
-	c.Watcher.PrepareSharing(ctx)
 	r.jobID = c.Jobs.Start(in.Group, c.User.Name, r.total, followed, func(ctx context.Context, report func(messageadmin.Resent) error) error {
 		memory, release := c.JobMemory("resend job of " + in.Group)
 		defer release()
