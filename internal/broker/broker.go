@@ -307,6 +307,7 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 		SkipRemoved: b.tier.Compactor.SkipRemoved,
 		Readers:     b.readers,
 		MemberLabel: b.broadcasts.Label,
+		State:       b.state,
 	}
 	b.view.Light = newLightLag(b.view, b.state, b.role.Leads)
 	tables := &groupcheck.Tables{

@@ -162,6 +162,9 @@ type NameServerState struct {
 	Outdated bool // it lacks a master, or has no contact with the leader of the controllers
 	// Clashes maps broker names to the addresses of brokers that are refused, because another cluster has the name.
 	Clashes url.Values
+	// Groups has the names of the registered broker groups by cluster. It is nil if the name server has not responded, or if
+	// it belongs to a cluster with controllers, whose brokers find it by themselves.
+	Groups map[string][]string
 }
 
 // NameServerStates returns the state of each name server. It queries them concurrently.
@@ -178,9 +181,21 @@ func NameServerStates(ctx context.Context, a *admin.Conn) ([]NameServerState, er
 			states[i] = NameServerState{Addr: addr, Responds: err == nil, Outdated: err == nil && route.IsOutdated(resp)}
 			if err == nil {
 				states[i].Clashes, _ = url.ParseQuery(resp.Fields.Text(protocol.ClashField)) // It returns the valid pairs.
+				states[i].Groups = registeredGroups(resp)
 			}
 		})
 	}
 	asking.Wait()
 	return states, nil
+}
+
+// registeredGroups returns NameServerState.Groups from a response to GET_BROKER_CLUSTER_INFO.
+func registeredGroups(resp *remoting.Command) map[string][]string {
+	info, err := admin.Read[protocol.ClusterInfo](resp, "the clusters")
+	if err != nil || resp.Fields.Text(protocol.SharedField) != "" {
+		return nil
+	}
+	groups := map[string][]string{}
+	maps.Copy(groups, info.ClusterAddrTable)
+	return groups
 }

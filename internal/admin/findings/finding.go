@@ -26,6 +26,7 @@ const (
 	ServerDown     Kind = "server_down"
 	ServerImpaired Kind = "server_impaired"
 	NameClash      Kind = "name_clash"
+	Unregistered   Kind = "broker_unregistered"
 	ReplicaBehind  Kind = "replica_behind"
 	Incomplete     Kind = "incomplete_segments"
 	MessagesLost   Kind = "messages_lost"
@@ -36,6 +37,7 @@ const (
 	DiskTooSmall   Kind = "disk_too_small"
 	TierLate       Kind = "tier_late"
 	BackupLate     Kind = "backup_late"
+	Unconfirmed    Kind = "owner_unconfirmed"
 	MirrorStopped  Kind = "mirror_stopped"
 	MirrorConflict Kind = "mirror_conflict"
 	MirrorBehind   Kind = "mirror_behind"
@@ -43,6 +45,7 @@ const (
 	Unprotected    Kind = "unprotected"
 	UpgradeOpen    Kind = "upgrade_unfinished"
 	Undecided      Kind = "undecided_transactions"
+	Unasked        Kind = "unasked_transactions"
 	NoMembers      Kind = protocol.UnattendedBacklog
 	NoProgress     Kind = protocol.UnattendedInFlight
 	DeadLetters    Kind = protocol.UnattendedLetters
@@ -55,7 +58,7 @@ func Kinds() []Kind {
 		NotChecked, NoMajority, NoLeader, NoMaster, ServerDown, ServerImpaired, NameClash, ReplicaBehind, Incomplete,
 		SendsRefused, SendsFailed, TopicRefused, DiskFull, DiskTooSmall, TierLate, BackupLate, MirrorStopped, MirrorConflict,
 		MirrorBehind, Certificate, Unprotected, UpgradeOpen, Undecided, NoMembers, NoProgress, DeadLetters, GroupStopped,
-		MessagesLost,
+		Unregistered, Unasked, MessagesLost, Unconfirmed,
 	}
 	for _, fault := range protocol.FaultKinds {
 		kinds = append(kinds, Kind(fault))

@@ -110,9 +110,28 @@ func (j *judgement) nameServers() {
 				j.Say("The name server at %s does not respond.", s.Addr)).grace = restartGrace
 		}
 	}
+	j.unregisteredBrokers()
 	for _, addr := range admin.SortedKeys(clashes) {
 		j.add(NameClash, Warning, OfCluster, addr, describeCluster,
 			j.Say("%s is refused, because another cluster has the name %s: give it another brokerName", addr, clashes[addr]))
+	}
+}
+
+// unregisteredBrokers adds the name servers that lack broker groups which another one has.
+func (j *judgement) unregisteredBrokers() {
+	var all []string
+	for _, s := range j.NameServers {
+		all = append(all, s.Groups[j.Cluster]...)
+	}
+	slices.Sort(all)
+	all = slices.Compact(all)
+	for _, s := range j.NameServers {
+		known := func(name string) bool { return slices.Contains(s.Groups[j.Cluster], name) || s.Clashes.Has(name) }
+		if lacking := slices.DeleteFunc(slices.Clone(all), known); s.Groups != nil && len(lacking) > 0 {
+			j.add(Unregistered, Warning, OfCluster, s.Addr, describeCluster,
+				j.Say("The name server at %s lacks brokers that another one has: %s. Its clients neither send to their queues nor read them. Add it to the namesrvAddr of these brokers.",
+					s.Addr, admin.FirstOf(lacking))).grace = restartGrace
+		}
 	}
 }
 
@@ -189,6 +208,11 @@ func (j *judgement) sends(n *clusteradmin.NodeInfo, title string) {
 	for topic := range strings.FieldsSeq(n.Table[protocol.RefusedTopicsKey]) {
 		j.add(TopicRefused, Error, OfTopic, topic, "topic describe "+quoted(topic),
 			j.Say("%s refuses sends to topic %s, because unread messages fill the disk: %s", n.Name, topic, protocol.HoldRemedy(topic)))
+	}
+	if count := int64(n.Number(protocol.UnaskedKey)); count > 0 {
+		j.add(Unasked, Warning, OfCluster, n.Name, "transaction list",
+			j.Say("Transactions that %s cannot ask any producer about: %d, most of them of producer group %s. Start a producer of that group. Some clients connect only with their first send.",
+				title, count, n.Table[protocol.UnaskedGroupKey])).grace = deploymentGrace
 	}
 	if count := int64(n.Number(protocol.UndecidedKey)); count > 0 {
 		j.add(Undecided, Warning, OfCluster, n.Name, "transaction resume --help",

@@ -26,6 +26,7 @@ func (j *judgement) upkeep() {
 			j.add(BackupLate, Warning, OfCluster, b.URL, "backup status", j.Say("The backups to %s are late.", b.URL))
 		}
 	}
+	j.unconfirmedOwners()
 	for _, r := range j.Reports {
 		left := time.Until(r.CertificateEnd)
 		if r.CertificateEnd.IsZero() || left >= certificateNotice {
@@ -49,6 +50,19 @@ func (j *judgement) upkeep() {
 		j.add(UpgradeOpen, Notice, OfCluster, j.clusterName(), "cluster upgrade finish",
 			j.Say("The upgrade is not finished: the previous version can run again, and features of data format %d wait. When all servers run the new version, run 'goddard cluster upgrade finish'.",
 				int(j.Nodes[i].Number(protocol.FormatKey))))
+	}
+}
+
+// unconfirmedOwners adds the masters that would delete old tiered objects or backups if they knew that these are theirs.
+func (j *judgement) unconfirmedOwners() {
+	prunes := slices.ContainsFunc(j.Backups, func(b clusteradmin.BackupArchive) bool { return b.Keep > 0 })
+	for i := range j.Nodes {
+		n := &j.Nodes[i]
+		deletes := prunes || n.Table[protocol.TierBytesKey] != ""
+		if deletes && n.ID == protocol.MasterID && n.Table[protocol.UnconfirmedKey] != "" {
+			j.add(Unconfirmed, Warning, OfBroker, n.Addr, "cluster declare --original --data DIRECTORY",
+				j.Say("Broker %s has a new address, and may run on a disk snapshot, so it deletes no tiered objects or old backups. Stop its server, and declare it the original, or with --copy a copy.", n.Name))
+		}
 	}
 }
 

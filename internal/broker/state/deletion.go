@@ -167,6 +167,11 @@ func (s *State) execute(d *Deletion) error {
 	if err := s.saveRemovals(len(ended.Tombstones) > 0); err != nil {
 		return err
 	}
+	for _, name := range d.Topics {
+		if protocol.IsDeadLetterTopic(name) || protocol.IsRetryTopic(name) {
+			ended.Tombstones[name] = d.At
+		}
+	}
 	return s.recordDeletion(ended)
 }
 

@@ -57,6 +57,10 @@ func (s *State) Since(name string) int64 {
 	return at
 }
 
+// DeletedAt returns the physical offset at which an operator has last deleted a dead-letter topic or a retry topic. It may
+// return 0 instead of an offset that has left the log.
+func (s *State) DeletedAt(name string) int64 { return s.deletions.Tombstone(name) }
+
 // removeDeletedLightQueues removes the light queues that have had no message since their deletion. No messages may be appended meanwhile.
 func (s *State) removeDeletedLightQueues() error {
 	if !s.d.Replica && !s.deletions.HasTombstones() { // see since

@@ -114,6 +114,30 @@ func testPullConsumerFails(t *testing.T, unknown []int32) {
 	}
 }
 
+func TestDeletedDeadLetterIsNoSuccess(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r := startStoryRig(t, nil)
+		r.group("billing", nil)
+		r.consume("billing", client.Filter{}, func(ctx context.Context, m *client.Received) error {
+			if m.Keys()[0] == "good" {
+				return nil
+			}
+			return fail(ctx, m)
+		}, client.MaxAttempts(1))
+		r.send(order("k"))
+		r.expect("k", "sent stored dead-letter")
+		_, err := topicadmin.DeleteTopic(t.Context(), r.conn, admin.Target{}, protocol.DeadLetterTopic("billing"))
+		r.must(err)
+		r.Brokers[0].Stop()
+		r.Brokers[0].Start()
+		time.Sleep(time.Minute)
+		r.expect("k", "sent stored passed", "cannot tell whether it succeeded")
+		r.send(order("good"))
+		time.Sleep(time.Minute)
+		r.expect("good", "sent stored passed", "Consumed by group billing")
+	})
+}
+
 func TestStatesOfPullConsumers(t *testing.T) { virtual.Test(t, testStatesOfPullConsumers) }
 
 func testStatesOfPullConsumers(t *testing.T) {

@@ -82,6 +82,17 @@ var causes = []cause{
 		time.Sleep(time.Minute)
 		other.Stop()
 	}},
+	{findings.Unregistered, findings.Warning, "a broker does not know one of two name servers", "", func(o *outage) {
+		both := o.nameServers + ";" + testsite.Host(1) + ":9876"
+		o.single("namesrvAddr=" + both)
+		o.Start("nameserver")
+		o.broker("brokerName=broker-b")
+		o.nameServers = both
+	}},
+	{findings.Unasked, findings.Warning, "the producer of a transaction has crashed", "", func(o *outage) {
+		o.single()
+		o.reportState(protocol.UnaskedKey, "2")
+	}},
 	{findings.ServerImpaired, findings.Warning, "a disk is slow", "", func(o *outage) {
 		o.cluster()
 		o.Servers[2].Disk.Delay(func(op faultfs.Op) time.Duration {
@@ -138,6 +149,10 @@ var causes = []cause{
 	{findings.DiskTooSmall, findings.Warning, "the disk is smaller than a log file", "", func(o *outage) {
 		o.single("mappedFileSizeCommitLog=1073741824")
 		o.Servers[0].Disk.Fill(1<<30, 20)
+	}},
+	{findings.Unconfirmed, findings.Warning, "a broker with a tiered store reports a new address", "", func(o *outage) {
+		o.single("tieredStoreURL=s3://bucket/tier")
+		o.reportState(protocol.UnconfirmedKey, "1")
 	}},
 	{findings.TierLate, findings.Warning, "the tiered store fails", "", func(o *outage) {
 		o.single("tieredStoreURL=s3://bucket/tier", "tieredUploadDelay=1000")

@@ -51,7 +51,28 @@ func (v *View) ReadersOf(c *protocol.MessageCopy, r *message.Record) (list []pro
 			list = append(list, reader)
 		}
 	}
+	for i := range list {
+		reader := &list[i]
+		finished := reader.Status == protocol.StatusPassed || reader.Status == protocol.StatusAcknowledged
+		if finished && r.PhysicalOffset < v.copiesKeptFrom(reader.Group, c.Origin) {
+			reader.Status = protocol.StatusPassed
+			reader.MayHaveFailed = true
+		}
+	}
 	return list
+}
+
+// copiesKeptFrom returns the physical offset from which on the broker has all retries and dead letters that a group has
+// made of a topic. A group also finishes a message by failing, so only their absence shows a success.
+func (v *View) copiesKeptFrom(group, topic string) int64 {
+	from, _ := v.Store.LogRange()
+	for _, name := range []string{
+		protocol.DeadLetterTopic(group), protocol.RetryTopic(group),
+		protocol.RetriedV1.Topic(group, topic), protocol.RetriedV2.Topic(group, topic),
+	} {
+		from = max(from, v.State.DeletedAt(name), v.Store.HiddenInQueue(name, 0))
+	}
+	return from
 }
 
 // otherSide returns the lane or base that gets a record instead of a group, or "".

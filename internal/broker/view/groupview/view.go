@@ -15,6 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/lite"
 	"github.com/goddard-mq/goddard/internal/broker/consume/pop"
 	"github.com/goddard-mq/goddard/internal/broker/consume/readers"
+	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/retry"
@@ -27,6 +28,8 @@ import (
 
 // Store is the part of store.Store that a View reads.
 type Store interface {
+	LogRange() (begin, end int64)
+	HiddenInQueue(topic string, queueID int32) int64
 	QueueRange(topic string, queueID int32) (first, end int64)
 	TimeOf(topic string, queueID int32, offset int64) int64
 	OffsetByTime(topic string, queueID int32, ms int64, upper bool) int64
@@ -48,6 +51,7 @@ type View struct {
 	Locks   *group.Locks
 	Divider *split.Divider
 	Readers *readers.List
+	State   *state.State
 	// SkipRemoved returns the first offset, from the given one on, that compaction is not known to have emptied.
 	SkipRemoved func(topic string, queueID int32, offset int64) int64
 	// MemberLabel returns the name that a member of a group with deliver.to=all has in its retries.
