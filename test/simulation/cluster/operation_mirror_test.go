@@ -18,6 +18,7 @@ import (
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/node"
 	"github.com/goddard-mq/goddard/internal/node/mirrorsite"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -225,7 +226,8 @@ func overtakeMirror(w *world, rng *rand.Rand) {
 		var h protocol.ReadForMirrorResponse
 		masters, err := w.admin().Masters(w.ctx, admin.Target{Broker: before.Name})
 		w.must(err)
-		resp, err := w.admin().Call(w.ctx, masters[0].Addr, &remoting.Command{Code: protocol.ReadForMirror, Header: header.Of(&protocol.ReadForMirrorHeader{Part: protocol.MirrorRange})})
+		asked := header.Of(&protocol.ReadForMirrorHeader{Part: protocol.MirrorRange, Format: dataformat.Current})
+		resp, err := w.admin().Call(w.ctx, masters[0].Addr, &remoting.Command{Code: protocol.ReadForMirror, Header: asked})
 		if err != nil || header.Decode(resp.Fields, &h) != nil || h.Begin < before.LogEnd+4096 {
 			return errors.Join(err, fmt.Errorf("it begins at %d", h.Begin))
 		}
