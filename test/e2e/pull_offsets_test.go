@@ -120,7 +120,7 @@ func TestPullSizeLimits(t *testing.T) {
 // created for them.
 func TestQueueIDsOutsideTheTopic(t *testing.T) {
 	t.Parallel()
-	s := start(t, setup{})
+	s := start(t, setup{set: []string{"refuseLossyChanges=false"}})
 	w := dial(t, s.broker)
 	for _, topic := range []struct {
 		name        string

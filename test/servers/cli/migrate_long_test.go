@@ -7,8 +7,10 @@ package cli_test
 
 import (
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -64,4 +66,37 @@ func TestAttributesAreNamedInErrorsAndWarnings(t *testing.T) {
 	g.expect(g.admin, "topic create t --attribute lite.topic.expiration=5", true, "no effect: it needs message.type=LITE")
 	g.expect(g.admin, "group create g --attribute lite.sub.model=Exclusive", true, "no effect: it needs lite.bind.topic")
 	g.expect(g.admin, "group create h --attribute lite.sub.client.max.event.cnt=50", true, "no effect")
+}
+
+func TestMigrateCheckNamesWhatGoddardsDefaultsChange(t *testing.T) {
+	t.Parallel()
+	progress := func(topic string, consumed int) string {
+		return fmt.Sprintf(`[{"offsetTable":{{"brokerName":"a","queueId":0,"topic":%q}:{"brokerOffset":900,"consumerOffset":%d}}}]`, topic, consumed)
+	}
+	stats := fmt.Sprintf(`{"consumeStatsList":[{"forgotten":%s},{"dead":%s},{"done":%s}]}`,
+		progress("orders", 600), progress("old", 3), progress("orders", 900))
+	master := startReadOnly(t, map[int32]string{
+		protocol.GetBrokerConfig:               "fileReservedTime=72",
+		protocol.GetAllTopicConfig:             "{}",
+		protocol.GetAllSubscriptionGroupConfig: "{}",
+		protocol.GetConsumerConnectionList:     "{}",
+		protocol.GetMinOffset:                  "",
+		protocol.GetBrokerConsumeStats:         stats,
+		protocol.GetBrokerRuntimeInfo: fmt.Sprintf(`{"table":{"commitLogMinOffset":"4096","commitLogMaxOffset":"8000000000",`+
+			`"commitLogDiskRatio":"0.84","commitLogDirCapacity":"Total : 10.0 GiB, Free : 1.6 GiB.","earliestMessageTimeStamp":"%d"}}`,
+			time.Now().Add(-5*time.Hour).UnixMilli()),
+	})
+	check := "migrate check --timeout 1m -n " + startReadOnly(t, map[int32]string{protocol.GetBrokerClusterInfo: fmt.Sprintf(
+		`{"clusterAddrTable":{"c":["a"]},"brokerAddrTable":{"a":{"cluster":"c","brokerName":"a","brokerAddrs":{0:%q}}}}`, master)})
+	code, out, errOut := runProgram(t, nil, strings.Fields(check)...)
+	if code != 1 || !strings.Contains(out, "small-disk") || !strings.Contains(errOut, "group forgotten has 300 unread messages in topic orders") ||
+		strings.Contains(errOut, "group dead") || strings.Contains(errOut, "group done") {
+		t.Errorf("exit code %d:\n%s%s", code, out, errOut)
+	}
+	withFile := func(text string) string {
+		return check + " --config " + writeFile(t, filepath.Join(t.TempDir(), "broker.conf"), text)
+	}
+	expectOutput(t, check+" --accept-loss small-disk", 0, "small-disk")
+	expectOutput(t, withFile("holdUnreadMessages=false"), 0, "small-disk")
+	expectOutput(t, withFile("holdUnreadMessages=false\nfileReservedTime=720 # 30 days"), 1, "broker.conf:2: fileReservedTime=720 # 30 days")
 }

@@ -28,6 +28,9 @@ type readOnlyBroker struct {
 func (b *readOnlyBroker) ServeCommand(x *remoting.Exchange) {
 	body, known := b.bodies[x.Request.Code]
 	resp := &remoting.Command{Body: []byte(body)}
+	if x.Request.Code == protocol.GetMinOffset {
+		resp.Fields.Add("offset", "500")
+	}
 	if code := x.Request.Code; code == protocol.UpdateBrokerConfig || code == protocol.ActAsMaster {
 		b.t.Errorf("the broker got %s", protocol.CodeName(code))
 	}

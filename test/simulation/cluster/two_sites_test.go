@@ -35,8 +35,11 @@ type sites struct {
 	options    map[*server]func(*node.Config) // for the next start
 }
 
-func twoSites(t *testing.T, script func(*sites)) {
-	scenario(t, "single", func(w *world) {
+func twoSites(t *testing.T, script func(*sites)) { twoSitesWith(t, "single", script) }
+
+// twoSitesWith is like twoSites, with a shape and a list of features.
+func twoSitesWith(t *testing.T, list string, script func(*sites)) {
+	scenario(t, list, func(w *world) {
 		s := &sites{world: w, east: w.servers()[0], west: &server{w: w, Machine: w.network.NewMachine("127.77.2.1")}, options: map[*server]func(*node.Config){}}
 		w.standby = []*server{s.west}
 		maps.Copy(w.settings, map[string]string{"tieredUploadDelay": "1000", "cleanResourceInterval": "1000", "deleteCommitLogFilesInterval": "0"})
@@ -153,7 +156,8 @@ func TestMirrorKeepsTieredMessagesWhileItsArchiveIsDown(t *testing.T) {
 }
 
 func TestMirrorAppliesItsOwnLimitOfSize(t *testing.T) {
-	twoSites(t, func(s *sites) {
+	// With holdUnreadMessages, a mirror keeps a log file until its source has decided about it, or its disk is full.
+	twoSitesWith(t, "single,rocketmq-values", func(s *sites) {
 		s.options[s.west] = func(c *node.Config) { c.Broker.Store.Retention.ReservedBytes = 200_000 }
 		s.createTopic(topic{name: "events"})
 		s.startAsMirror(s.west, s.east)
