@@ -168,6 +168,7 @@ func (s *Service) Wants(end int64) bool {
 	wanted := false
 	s.d.Topics.Each(func(_ string, t *topic.Config) bool {
 		if hasDefaultRetention(t) && !keptOutsideLog(t) {
+			wanted = slices.ContainsFunc(s.d.Readers.Started(t), inFile)
 			for _, spans := range s.unfinished(t) {
 				wanted = wanted || slices.ContainsFunc(spans, inFile)
 			}

@@ -68,7 +68,7 @@ func (s *Service) wanted(
 			all = append(all, in)
 		}
 		found := s.wantsOf(in)
-		if whole := s.keepsWhole(t); whole || s.isUnclaimed(t) {
+		if whole := s.keepsWhole(t); whole || s.awaitsGroup(t) {
 			if t.MessageType == topic.Lite && liteQueues == nil {
 				liteQueues = s.liteQueues()
 			}
@@ -101,8 +101,8 @@ func (s *Service) keepsWhole(t *topic.Config) bool {
 	return t.Reserved > s.d.Config().Reserved || (moved != nil && moved(t.TopicName))
 }
 
-// isUnclaimed reports whether a topic waits for its first group, as when a producer goes live before its consumer.
-func (s *Service) isUnclaimed(t *topic.Config) bool {
+// awaitsGroup reports whether no group has committed in a topic, as when a producer goes live before its consumer.
+func (s *Service) awaitsGroup(t *topic.Config) bool {
 	name := t.TopicName
 	if s.d.Topics.IsSystem(name) || t.IsRetry() || protocol.IsDeadLetterTopic(name) || protocol.OnlyForDelivery(name) {
 		return false
@@ -160,8 +160,9 @@ func (s *Service) wantOf(found map[store.QueueName]*Want, topic string, q store.
 }
 
 // addWholeQueues adds all messages of a topic and of its lite topics to found. They are optional with a long
-// retention time, and otherwise unclaimed.
+// retention time. Otherwise they are spare, and also unclaimed unless a group has begun to read them.
 func (s *Service) addWholeQueues(found map[store.QueueName]*Want, topic string, queues []store.QueueName, longRetention bool) {
+	unclaimed := !longRetention && len(found) == 0
 	st := s.parts.Load().Store
 	for _, id := range st.QueueIDs(topic) {
 		queues = append(queues, store.QueueName{Topic: topic, QueueID: id})
@@ -171,7 +172,7 @@ func (s *Service) addWholeQueues(found map[store.QueueName]*Want, topic string, 
 		first, _ := st.QueueRange(q.Topic, q.QueueID)
 		w.From = min(w.From, first)
 		w.Whole = longRetention
-		w.Unclaimed = !longRetention
+		w.Unclaimed = unclaimed
 		if longRetention {
 			w.Held = w.From
 		}

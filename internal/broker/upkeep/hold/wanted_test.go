@@ -99,8 +99,13 @@ func TestTopicWithoutGroups(t *testing.T) {
 		"no group has come yet":        {func(*master) {}, "orders 5 5 8 8 unclaimed"},
 		"a client has only subscribed": {func(m *master) { m.join("billing", "a", "*") }, "orders 5 5 8 8 unclaimed"},
 		"a tool has read it":           {func(m *master) { m.Offsets.Commit("orders", protocol.GroupTools, 0, 8) }, "orders 5 5 8 8 unclaimed"},
-		"a group has read it":          {func(m *master) { m.Commit("orders", "billing", 8) }, ""},
-		"holds are off":                {func(m *master) { m.configure(func() { m.config.HoldUnread = false }) }, ""},
+		"a group has begun to read it": {func(m *master) {
+			m.PutGroup("trial")
+			m.Offsets.SetPulled([]byte("orders"), []byte("trial"), 0, offset.Pull{From: 7, Next: 8})
+			m.Offsets.NoteStart("orders", "trial", 0, 7)
+		}, "orders 5 5 8 8 spare below 8"},
+		"a group has read it": {func(m *master) { m.Commit("orders", "billing", 8) }, ""},
+		"holds are off":       {func(m *master) { m.configure(func() { m.config.HoldUnread = false }) }, ""},
 		"its group may lose messages": {func(m *master) {
 			m.Commit("orders", "billing", 0)
 			m.PutGroup("billing", "hold.log=false")
@@ -127,6 +132,7 @@ func TestStartPositionIsOnlySpare(t *testing.T) {
 		m.Offsets.NoteStart("orders", "trial", 0, 5)
 		m.Want("wanted", m.wanted(), "orders 5 5 8 8 spare below 8")
 		m.Want("needed by", m.needs(), "")
+		m.Want("Wants", m.holds.Wants(m.Store.LogEnd()), "true")
 	})
 }
 
@@ -212,7 +218,9 @@ func TestOnlyFilesWithUnreadMessagesAreHeld(t *testing.T) {
 		m.Must(m.holds.Needs(begin, neverExpired))
 		m.Must(m.holds.Needs(begin+1, func(string) bool { return true }))
 		m.Want("the error", m.holds.Needs(begin+1, neverExpired), "group billing has 2 unread messages in topic orders: "+
-			"let the groups consume them, add disk space, or give them up with 'goddard offset release orders'")
+			"let the groups consume them, add disk space, or give them up with 'goddard offset release orders'. "+
+			"When no Java broker is left, 'goddard cluster upgrade finish' keeps a backlog from stopping other topics. "+
+			"With 'goddard config set holdUnreadMessages=false', a full disk removes unread messages instead")
 		m.Want("needed by", m.needs(), "billing")
 		m.Want("Wants", []bool{m.holds.Wants(begin), m.holds.Wants(begin + 1)}, "[false true]")
 
