@@ -8,7 +8,6 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
 	"github.com/goddard-mq/goddard/internal/broker/consume/longpoll"
-	"github.com/goddard-mq/goddard/internal/broker/consume/newqueue"
 	"github.com/goddard-mq/goddard/internal/broker/consume/permit"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
@@ -62,6 +61,13 @@ type Starts interface {
 	KeepStart(topic, group []byte, queueID int32)
 }
 
+// NewQueues is the part of newqueue.Starter that a Reader uses. No method blocks.
+type NewQueues interface {
+	NoteFirstRead(t *topic.Config, g *group.Config, conn uint64, queue int32, offset int64)
+	AwaitsBroadcasters() bool
+	MissedStart(client protocol.Broadcaster, topic string, queue int32, offset int64) (start int64, missed bool)
+}
+
 // Pacer decides when pulls that would get only a few messages rest first. It is usually a pacing.Pacer.
 type Pacer interface {
 	// Delivered counts the messages of a response.
@@ -87,7 +93,7 @@ type Deps struct {
 	Broadcast    *offset.Broadcast
 	Divider      *split.Divider
 	Starts       Starts
-	NewQueues    *newqueue.Starter
+	NewQueues    NewQueues
 	// Refusal, if set, returns the reason why the broker serves no pulls now, or nil if it serves them.
 	Refusal func() *protocol.Error
 }
