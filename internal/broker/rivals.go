@@ -61,7 +61,9 @@ func registeredGroup(ctx context.Context, nameServers *route.NameServers, name s
 	ctx, cancel := context.WithTimeout(ctx, formatTimeout)
 	defer cancel()
 	var cluster protocol.ClusterInfo // RocketMQ 4 does not know GET_BROKER_MEMBER_GROUP.
-	resp, err := nameServers.Call(ctx, &remoting.Command{Code: protocol.GetBrokerClusterInfo})
+	req := &remoting.Command{Code: protocol.GetBrokerClusterInfo}
+	req.Fields.Add(protocol.OwnBrokersField, "true") // After a cut-over, the name servers would name the other site.
+	resp, err := nameServers.Call(ctx, req)
 	if err := decodeAnswer(resp, err, &cluster); err != nil {
 		return nil, err
 	}
