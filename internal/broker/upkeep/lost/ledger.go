@@ -4,7 +4,6 @@
 package lost
 
 import (
-	"encoding/json"
 	"errors"
 	"io/fs"
 	"log/slog"
@@ -17,6 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/vsync"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -50,7 +50,7 @@ func Open(d Deps) *Ledger {
 	l := &Ledger{d: d}
 	_, err := statefile.Load(d.FS, l.path(), func(content []byte) error {
 		l.entries = nil
-		return json.Unmarshal(content, &l.entries)
+		return javajson.Unmarshal(content, &l.entries)
 	})
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		l.entries = nil
@@ -140,8 +140,7 @@ func (l *Ledger) Save() {
 	if !unsaved {
 		return
 	}
-	content, _ := json.Marshal(entries) // They have only texts and numbers.
-	if err := statefile.Write(l.d.FS, l.path(), content); err != nil {
+	if err := statefile.Write(l.d.FS, l.path(), javajson.Marshal(entries, javajson.Standard)); err != nil {
 		l.d.Logger.Warn("cannot save the list of lost messages, so a restart would end their finding", "err", err)
 		l.mu.Lock()
 		defer l.mu.Unlock()
