@@ -42,10 +42,12 @@ func TestLossWithoutATerminalNeedsYes(t *testing.T) {
 	if out := must(t, c, "", "group", "delete", "billing", "--dry-run"); !strings.Contains(out, "loses 2 unread messages") {
 		t.Errorf("after the refusals: %s", out)
 	}
-	for _, harmless := range []string{
+	for _, line := range []string{ // These lose nothing, or never ask.
 		"offset reset audit orders --to beginning", "group delete audit --keep-offsets", "topic delete read", "group delete retired",
 		"mqadmin deleteSubGroup -c DefaultCluster -g billing -r true", "mqadmin deleteTopic -c DefaultCluster -t later",
 	} {
-		must(t, c, "", strings.Fields(harmless)...)
+		if got := run(t, c, "", strings.Fields(line)...); got.code != exitOK {
+			t.Errorf("%s: %+v", line, got)
+		}
 	}
 }
