@@ -248,8 +248,10 @@ func TestRareTagHoldsOnlyWhatWasDelivered(t *testing.T) {
 	})
 }
 
+// Such a group needs the data format in which messages move.
 func TestHoldOfADepartedMemberCanBeEnded(t *testing.T) {
-	withEachKindOfHold(t, func(f *filling) {
+	virtual.Test(t, func(t *testing.T) {
+		f := startFilling(t, false)
 		p := f.popper(deliverToAll)
 		present, _ := p.begins("a@1"), p.begins("b@1")
 		consume := func() { present.ack(present.take(nil)...) }

@@ -118,7 +118,8 @@ func (r *running) deleteOffsets(topic, group string) answer {
 
 func TestFullDiskRefusesSendsForEachKindOfReader(t *testing.T) {
 	t.Parallel()
-	// Each function leaves an unread message in the first log file, and returns how the hold ends.
+	// Each function leaves an unread message in the first log file, and returns how the hold ends. Lanes and groups that
+	// deliver to all are missing, because they need the data format in which messages move.
 	for kind, lag := range map[string]func(r *running) (topic, group string, end func()){
 		"pull": func(r *running) (string, string, func()) {
 			topic, group := r.stoppedGroup()
@@ -150,24 +151,6 @@ func TestFullDiskRefusesSendsForEachKindOfReader(t *testing.T) {
 			retries := protocol.RetriedV1.Topic(p.groupName, p.topicName)
 			p.fails("m", retries)
 			return retries, p.groupName, func() { p.ack(p.gets("m")...) }
-		},
-		"departed member": func(r *running) (string, string, func()) {
-			p := r.popper(deliverToAll)
-			present, departed := p.begins("a@1"), p.begins("b@1")
-			p.sends("m")
-			present.ack(present.gets("m")...)
-			time.Sleep(2 * time.Minute)
-			present.gets("")
-			return p.topicName, p.groupName, func() { departed.ack(departed.gets("m")...) }
-		},
-		"lane without offsets": func(r *running) (string, string, func()) {
-			f := r.family(false)
-			f.base.gets("")
-			f.define(nil)
-			f.send(f.base.topicName, "m", props("env=canary"))
-			time.Sleep(2 * time.Second)
-			f.base.gets("")
-			return f.base.topicName, f.lane.groupName, func() { f.lane.ack(f.lane.gets("m")...) }
 		},
 		"lite": func(r *running) (string, string, func()) {
 			c := r.manyLite(2)
