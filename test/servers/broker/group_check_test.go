@@ -207,7 +207,6 @@ func TestNoFault(t *testing.T) {
 	full, empty := r.topic(), r.topic()
 	r.fill(full, 3, "")
 	unreadable := r.topic(func(c *protocol.TopicConfig) { c.Perm = protocol.PermWrite })
-	r.send(unreadable, "x", nil)
 	member := func(g string, model protocol.MessageModel, typ protocol.ConsumeType, topic string) {
 		t.Helper()
 		r.heartbeat(r.dial(nil), protocol.HeartbeatData{ClientID: "c", ConsumerDataSet: []protocol.ConsumerData{{
@@ -224,7 +223,7 @@ func TestNoFault(t *testing.T) {
 	fine := map[string]string{
 		"has consumed all": done, "waits for its first message": r.group(), "broadcasts": r.group(), "pulls and commits elsewhere": r.group(),
 		"pops": r.group(), "is disabled": r.group(func(c *protocol.SubscriptionGroupConfig) { c.ConsumeEnable = false }),
-		"may not read the topic": forbidden, "subscribes to a topic that is not here": r.group(), "and to one that may not be read": r.group(),
+		"may not read the topic": forbidden, "subscribes to a topic that is not here": r.group(), "and to an empty one that may not be read": r.group(),
 	}
 	member(fine["has consumed all"], protocol.Clustering, protocol.ConsumePassively, full)
 	member(fine["waits for its first message"], protocol.Clustering, protocol.ConsumePassively, empty)
@@ -234,7 +233,7 @@ func TestNoFault(t *testing.T) {
 	member(fine["is disabled"], protocol.Clustering, protocol.ConsumePassively, full)
 	member(fine["may not read the topic"], protocol.Clustering, protocol.ConsumePassively, full)
 	member(fine["subscribes to a topic that is not here"], protocol.Clustering, protocol.ConsumePassively, "Elsewhere")
-	member(fine["and to one that may not be read"], protocol.Clustering, protocol.ConsumePassively, unreadable)
+	member(fine["and to an empty one that may not be read"], protocol.Clustering, protocol.ConsumePassively, unreadable)
 	// A group that came last and has a fault shows that all were looked at for long enough.
 	last := r.group()
 	member(last, protocol.Clustering, protocol.ConsumePassively, full)
@@ -247,6 +246,8 @@ func TestNoFault(t *testing.T) {
 	if all := r.faults(""); len(all) != 1 {
 		t.Errorf("of all groups %+v", all)
 	}
+	r.send(unreadable, "x", nil)
+	r.waitFault(fine["and to an empty one that may not be read"], protocol.FaultHiddenMessages)
 }
 
 func TestGroupCheckDisabled(t *testing.T) {

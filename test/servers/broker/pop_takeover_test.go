@@ -28,6 +28,13 @@ func TestBlockingMessageKeepsItsAgeAtANewMaster(t *testing.T) {
 			time.Sleep(30 * time.Second)
 			p = p.at(p.afterCrash())
 			time.Sleep(11 * time.Second) // one check
+			if all := p.faults(p.groupName); len(all) != failures {
+				t.Fatalf("while its holder is away, only a message that has failed is to blame: %+v", all)
+			}
+			p.heartbeat(p.dial(nil), protocol.HeartbeatData{ClientID: "pusher", ConsumerDataSet: []protocol.ConsumerData{{
+				GroupName: p.groupName, ConsumeType: protocol.ConsumePop, MessageModel: protocol.Clustering,
+			}}})
+			time.Sleep(10 * time.Second)
 			if all := p.faults(p.groupName); len(all) != 1 || time.UnixMilli(all[0].Since).Sub(began).Abs() > time.Second {
 				t.Fatalf("faults %+v, want one since %d", all, began.UnixMilli())
 			}

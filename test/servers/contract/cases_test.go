@@ -284,6 +284,8 @@ var cases = []tableCase{{
 }, {
 	table: "holds of the log", stateless: "they are computed from the offsets at each question",
 }, {
+	table: "lost messages", stateless: "each broker reports its own recent losses, which no client sees",
+}, {
 	table: "closed queues", stateless: "they are an attribute of their topic",
 }, {
 	table: "offsets in new queues", stateless: "they are ordinary consumer offsets",

@@ -59,7 +59,7 @@ func testConsoleShowsMembers(t *testing.T) {
 	s.wantPage(api.Prefix+"/groups/lake", m.id, software, `"unreadMessages":6`)
 	s.wantPage(api.Prefix+"/groups/lake/members/"+m.id, m.id, software, `"orders"`, `"offset":4`)
 	s.wantPage("/groups/lake", `<td class="wide">Kafka </td>`)
-	s.wantPage("/groups/lake/members/"+m.id, ">Kafka<", `>4</td><td class="number">–</td><td>–</td><td>–</td>`)
+	s.wantPage("/groups/lake/members/"+m.id, ">Kafka<", `>4</td><td class="number">–</td><td class="wide">–</td><td class="wide">–</td>`)
 }
 
 func TestSearchFindsNamesWithDots(t *testing.T) { virtual.Test(t, testSearchFindsNamesWithDots) }
