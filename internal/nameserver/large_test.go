@@ -232,7 +232,11 @@ func TestOversizedRegistrations(t *testing.T) {
 	if answer := p.call(protocol.UpdateNameServerConfig, []byte(long)); !contains(answer.Remark, "at most 65536 are allowed") {
 		t.Errorf("5 MB of settings: %d %.200q", answer.Code, answer.Remark)
 	}
-	p.must(protocol.UpdateNameServerConfig, []byte(strings.Repeat("unknown=1\n", 5000)))
+	var unknown []byte
+	for i := range 5000 {
+		unknown = fmt.Appendf(unknown, "key%d=1\n", i)
+	}
+	p.must(protocol.UpdateNameServerConfig, unknown)
 	if n := strings.Count(log.String(), "setting not changed: unknown key"); n != maxIgnoredLogged || !contains(log.String(), "count=4990") {
 		t.Errorf("%d log lines about unknown settings, want %d and a number", n, maxIgnoredLogged)
 	}
