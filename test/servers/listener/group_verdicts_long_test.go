@@ -53,8 +53,9 @@ func testVerdictsAboutClients(t *testing.T) {
 			s.run("group check quick", "no faults")
 		}
 		if second == 180 || second == 600 {
-			if out, ok := s.try("group check slow"); ok || strings.Count(out, "falling_behind") != 3 {
-				t.Errorf("after %d s, want a fault at each broker group:\n%s", second, out)
+			out, ok := s.try("group check slow")
+			if ok || strings.Count(out, "falling_behind") != 1 || !strings.Contains(out, "broker-a,broker-b,broker-c") {
+				t.Errorf("after %d s, want one fault for all broker groups:\n%s", second, out)
 			}
 			s.fail("group check gone", "consumes nothing")
 			s.fail("group check gone", "No member is connected")
