@@ -63,7 +63,7 @@ func newMigrateCheck() *cobra.Command {
 				stalls, err := safety.StallsWithDefaults(cmd.Context(), a, f.Target)
 				stalls.Notify(a)
 				if err != nil {
-					a.Notice("not all consumer groups were checked: " + err.Error())
+					a.Notice("not all consumer groups were checked: %v", err)
 				}
 			}
 			return errors.Join(faults...)
