@@ -27,3 +27,11 @@ func TestAskingForRocketMQsDefaultsNamesTheBlock(t *testing.T) {
 		}
 	}
 }
+
+func TestVariableCannotAskForRocketMQsDefaults(t *testing.T) {
+	t.Setenv("GODDARD_DEFAULTS", "rocketmq")
+	got := printed(t, "server", "--print-config", "--data", t.TempDir())
+	if got.code == exitOK || !strings.Contains(got.err, `the block "RocketMQ's values"`) {
+		t.Errorf("exit code %d: %s", got.code, got.err)
+	}
+}

@@ -235,7 +235,8 @@ func (f *serverFlags) fromEnvironment(flags *pflag.FlagSet, environ []string) (n
 	}
 	f.byEnv = map[string]bool{}
 	flags.VisitAll(func(flag *pflag.Flag) {
-		if flag.Name == "help" || flag.Name == "set" || flag.Hidden || err != nil {
+		hidden := flag.Hidden && flag.Value != defaultsFlag{}
+		if flag.Name == "help" || flag.Name == "set" || hidden || err != nil {
 			return
 		}
 		name := config.EnvName(flag.Name)
