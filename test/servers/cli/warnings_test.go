@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 )
 
@@ -33,12 +32,4 @@ func TestCommandsAndMqadminWarnAlike(t *testing.T) {
 			}
 		}
 	}
-}
-
-// unguarded returns a cluster whose brokers accept every change, as Java's do. So only the tools prevent a loss.
-func unguarded() testcluster.Config {
-	return testcluster.Config{Broker: func(c *broker.Config) {
-		c.Loss.Refuse = false
-		c.Store.Retention.UnreadReserved = 0
-	}}
 }
