@@ -51,7 +51,8 @@
 // A broker has holes if it is new, if it had to remove a file before the master, or after damage. It fetches the missing
 // messages (fetch.go). Until then, reads of them fail and skip nothing, and a replica is not elected. A master asks its
 // replicas. If none has the messages, or those that might stay silent for lostAfter, it logs the loss and writes a block
-// without records, which readers pass over like a damaged part of the log.
+// without records, which readers pass over like a damaged part of the log. It first keeps what is intact in a damaged
+// block, and reports the rest to package lost. A single flipped bit is corrected, and makes no hole (damage.go).
 //
 // # Locks
 //
