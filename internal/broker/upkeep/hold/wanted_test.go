@@ -103,7 +103,7 @@ func TestTopicWithoutGroups(t *testing.T) {
 			m.PutGroup("trial")
 			m.Offsets.SetPulled([]byte("orders"), []byte("trial"), 0, offset.Pull{From: 7, Next: 8})
 			m.Offsets.NoteStart("orders", "trial", 0, 7)
-		}, "orders 5 5 8 8 spare below 8"},
+		}, "orders 0 5 8 8 spare below 8"},
 		"a group has read it": {func(m *master) { m.Commit("orders", "billing", 8) }, ""},
 		"holds are off":       {func(m *master) { m.configure(func() { m.config.HoldUnread = false }) }, ""},
 		"its group may lose messages": {func(m *master) {
