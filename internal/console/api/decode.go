@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"reflect"
@@ -31,15 +32,6 @@ func (o *Operation) Decode(w http.ResponseWriter, r *http.Request, now time.Time
 	values, err := o.read(w, r, in.Interface())
 	if err != nil {
 		return nil, err
-	}
-	if o.strict {
-		known := QueryNames(o.In)
-		for name := range values {
-			if !slices.Contains(known, name) {
-				return nil, apierror.Invalid("unknown parameter %q: want one of %s",
-					audit.Shortened(name, 100), strings.Join(known, ", "))
-			}
-		}
 	}
 	times := map[string]time.Time{}
 	for _, f := range ParametersOf(o.In) {
@@ -88,7 +80,7 @@ func QueryNames(t reflect.Type) []string {
 	for _, f := range ParametersOf(t) {
 		names = append(names, NameOf(f))
 	}
-	return append(names, "cluster", "namespace")
+	return append(names, commonNames...)
 }
 
 // ParametersOf returns the fields of a struct that are parameters.
@@ -103,7 +95,7 @@ func (o *Operation) read(w http.ResponseWriter, r *http.Request, in any) (url.Va
 		return nil, apierror.Invalid("%s: %v", "URL", fmt.Errorf("%w: write %% as %%25, and ; as %%3B", err))
 	}
 	if o.Method == http.MethodGet || o.Method == http.MethodDelete {
-		return query, nil
+		return query, o.checkQuery(query, false)
 	}
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, o.MaxBody))
 	if _, large := errors.AsType[*http.MaxBytesError](err); large {
@@ -119,16 +111,36 @@ func (o *Operation) read(w http.ResponseWriter, r *http.Request, in any) (url.Va
 		if err != nil {
 			return nil, apierror.Invalid("the body is not a form: %v", err)
 		}
-		return form, nil
+		return form, o.checkQuery(query, true)
 	case len(body) == 0:
-		return query, nil
+		return query, o.checkQuery(query, false)
 	}
 	times, err := o.readJSON(body, in)
 	if err != nil {
 		return nil, apierror.Invalid("the body is not the expected JSON: %v", err)
 	}
-	return times, nil
+	return times, o.checkQuery(query, true)
 }
+
+// checkQuery refuses a change whose query has a parameter that would be ignored, because it may be meant to limit the change.
+func (o *Operation) checkQuery(query url.Values, hasBody bool) error {
+	if !o.strict && !o.Changes() {
+		return nil
+	}
+	known := QueryNames(o.In)
+	for _, name := range slices.Sorted(maps.Keys(query)) {
+		switch {
+		case !slices.Contains(known, name):
+			return apierror.Invalid("unknown parameter %q: want one of %s", audit.Shortened(name, 100), strings.Join(known, ", "))
+		case hasBody && !slices.Contains(commonNames, name):
+			return apierror.Invalid("the parameter %s belongs in the body of this request, not in its query", name)
+		}
+	}
+	return nil
+}
+
+// commonNames has the parameters that every operation accepts in its query.
+var commonNames = []string{"cluster", "namespace"}
 
 // wholeNumber matches 60.0, which is an integer in JSON Schema but not in package json.
 var wholeNumber = regexp.MustCompile(`^(-?\d+)\.0+$`)

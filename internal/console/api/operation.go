@@ -79,7 +79,7 @@ func (o *Operation) File(media ...string) *Operation {
 	return o
 }
 
-// Strictly marks an operation that refuses unknown parameters. Released operations must go on ignoring them.
+// Strictly marks a read that refuses unknown parameters, as every change does. Released reads must go on ignoring them.
 func (o *Operation) Strictly() *Operation {
 	o.strict = true
 	return o

@@ -50,7 +50,7 @@ func TestNoInputIsAFailureOfTheServer(t *testing.T) {
 				if o.Method == http.MethodDelete && (path == "/topics/orders" || path == "/groups/billing") {
 					continue
 				}
-				if status, text := r.call(o.Method, path+"?"+query.Encode(), body, nil); status >= 500 {
+				if status, text := r.call(o.Method, withQuery(o, path, query), body, nil); status >= 500 {
 					t.Errorf("%s %s with %s=%v: %d %s", o.Method, path, api.NameOf(changed), value, status, text)
 				}
 			}

@@ -92,7 +92,15 @@ func withParameters(o *api.Operation, values map[string]string) (path string, bo
 			body[name] = value
 		}
 	}
-	return path + "?" + query.Encode(), body
+	return withQuery(o, path, query), body
+}
+
+// withQuery adds a query to the path of an operation, unless the operation reads its parameters from a body.
+func withQuery(o *api.Operation, path string, query url.Values) string {
+	if o.Changes() && o.Method != http.MethodDelete {
+		return path
+	}
+	return path + "?" + query.Encode()
 }
 
 // The console asks the brokers as a server, so each of its operations has to apply the entries of its user.
