@@ -43,6 +43,13 @@ func (c *Move) Subject() string {
 	return subject
 }
 
+func (c *Move) topics() []string {
+	if c.Source != "" {
+		return c.Topics
+	}
+	return []string{c.Topic}
+}
+
 // Execute implements Change.
 func (c *Move) Execute(ctx context.Context, p *Plan) ([]admin.Broker, error) {
 	return groupadmin.SetOffsets(ctx, p.Admin, c.Offsets)
@@ -52,7 +59,7 @@ func (c *Move) Execute(ctx context.Context, p *Plan) ([]admin.Broker, error) {
 func (c *Move) Describe(ctx context.Context, p *Plan) (err error) {
 	a, t := p.Admin, p.Target
 	switch {
-	case c.Skip != nil && c.Offsets != nil: // The first plan has chosen the messages.
+	case c.Skip != nil && c.Offsets != nil && !p.Outdated: // The first plan has chosen the messages.
 	case c.Skip != nil:
 		c.Offsets, err = groupadmin.PlanSkip(ctx, a, t, *c.Skip)
 	case c.SkipAll:

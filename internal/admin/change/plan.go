@@ -33,6 +33,8 @@ type Plan struct {
 	Warnings             safety.Warnings
 	// Sending is true if the plan warns that its losses still grow.
 	Sending bool
+	// Outdated is true if the answer was given to another change, or to an earlier topic of the same name.
+	Outdated bool
 
 	change    Change
 	answer    Answer
@@ -60,8 +62,9 @@ func Make(ctx context.Context, a *admin.Conn, t admin.Target, c Change, answer A
 	p := &Plan{Admin: a, Target: t, change: c, answer: answer, marks: marks{}}
 	subject := fmt.Sprintf("subject %q at %q %q", c.Subject(), t.Cluster, t.Broker)
 	_, sameChange := p.Earlier(subject)
-	otherChange := answer.seen != nil && !sameChange
-	if otherChange {
+	sameTopics := p.identifyTopics(ctx)
+	p.Outdated = answer.seen != nil && (!sameChange || !sameTopics)
+	if p.Outdated {
 		p.answer = Answer{}
 	}
 	p.Mark(subject, 0)
@@ -71,7 +74,7 @@ func Make(ctx context.Context, a *admin.Conn, t admin.Target, c Change, answer A
 	}
 	p.Lost = shortened(p.Lost)
 	p.review()
-	p.confirmed = p.confirmed && !otherChange
+	p.confirmed = p.confirmed && !p.Outdated
 	return p, nil
 }
 
@@ -162,7 +165,7 @@ func (p *Plan) NeedsAnswer() bool { return len(p.Lost) > 0 || p.Warnings.First(n
 
 // WorthQuestion reports whether a person who has not answered yet should be asked.
 func (p *Plan) WorthQuestion() bool {
-	if p.answer.all || p.Repeats() {
+	if p.answer.all || p.Repeats() || p.Outdated {
 		return !p.confirmed
 	}
 	movesMessages := slices.ContainsFunc(p.Effects, func(item Item) bool { return item.Kind == Again || item.Kind == DeadLetters })

@@ -57,7 +57,7 @@ func spansAt(ctx context.Context, a *admin.Conn, b admin.Broker, topic string) (
 		if s.Count() == 0 {
 			continue
 		}
-		if s.Oldest, err = oldest(ctx, a, s); err != nil {
+		if s.Oldest, err = Oldest(ctx, a, s); err != nil {
 			return nil, err
 		}
 	}
@@ -92,8 +92,8 @@ func RangesAt(ctx context.Context, a *admin.Conn, b admin.Broker, topic string) 
 	return spans, nil
 }
 
-// oldest returns when the first message of a queue was stored.
-func oldest(ctx context.Context, a *admin.Conn, s *QueueSpan) (time.Time, error) {
+// Oldest returns when the first message of a queue was stored.
+func Oldest(ctx context.Context, a *admin.Conn, s *QueueSpan) (time.Time, error) {
 	resp, err := a.Ask(ctx, s.Broker.Addr, &remoting.Command{
 		Code: protocol.GetEarliestMsgStoreTime, Header: header.Of(&protocol.QueueHeader{Topic: s.Topic, QueueID: s.QueueID}),
 	})

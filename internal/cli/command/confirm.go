@@ -62,7 +62,7 @@ func (c *Confirmation) Settle(cmd *cobra.Command, plan *change.Plan, question st
 		return plan.Costs(), nil
 	}
 	for plan.WorthQuestion() {
-		if plan.Repeats() {
+		if plan.Repeats() || plan.Outdated {
 			cmd.PrintErrln("goddard: the consequences have changed meanwhile")
 		}
 		if err := printPlan(cmd.ErrOrStderr(), plan); err != nil {

@@ -100,7 +100,7 @@ func (f *purgeFlags) ask(cmd *cobra.Command, plan *change.Plan, purge *change.Pu
 		return nil
 	}
 	question := fmt.Sprintf("Remove %s from topic %s?", render.Counted(removed, "message"), purge.Topic)
-	if err := f.confirm.Insist(cmd, question); err != nil {
+	if err := f.confirm.Require(cmd, question); err != nil {
 		return err
 	}
 	if err := plan.Accept(cmd.Context()); err != nil {

@@ -145,6 +145,9 @@ func (c *Call) ApproveAt(ctx context.Context, t admin.Target, what change.Change
 	if err != nil {
 		return nil, apierror.Invalid("%s: %v", "confirm", err)
 	}
+	if in.DryRun && in.Confirm == "yes" { // Only a plan that waits for an answer has a token that is bound to its topic.
+		answer = change.Answer{}
+	}
 	plan, err := change.Make(ctx, c.Admin, t, what, answer)
 	if err != nil {
 		return nil, err

@@ -24,8 +24,9 @@ func TestTopicPurge(t *testing.T) {
 	must(t, c, "", "produce", "orders", "a", "b", "c")
 	must(t, c, "", "offset", "skip", "billing", "orders", "--queue", "broker-a:0", "--count", "1", "--yes")
 	const unread = "group billing loses 2 unread messages"
+	invocation{"an answer from a pipe", "topic purge orders", exitFailed, "", "with --yes"}.run(t, c, "y\n")
 	for _, s := range []invocation{
-		{"no answer", "topic purge orders", exitFailed, "", "Remove 3 messages from topic orders? [y/N] \ngoddard: "},
+		{"no answer", "topic purge orders", exitFailed, "", `no terminal to ask "Remove 3 messages from topic orders?"`},
 		{"an empty time", "topic purge orders -y --before=", exitUsage, "", "--before"},
 		{"a future time", "topic purge orders -y --before 2200-01-01", exitUsage, "", "in the future"},
 		{"no such topic", "topic purge orderz -y", exitFailed, "", "does not exist"},

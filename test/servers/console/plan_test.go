@@ -108,6 +108,41 @@ func TestResetAndPurgeStopAtThePlan(t *testing.T) {
 	}
 }
 
+func TestChangeRefusesAParameterThatItWouldIgnore(t *testing.T) {
+	t.Parallel()
+	r := startBehind(t)
+	for _, row := range []struct{ request, body, cause string }{
+		{"POST /topics/orders/purge?dryRun=true", `{"all": true, "confirm": "yes"}`, "dryRun belongs in the body"},
+		{"PUT /groups/billing/offsets?confirm=yes", `{"topic": "orders", "to": "end"}`, "confirm belongs in the body"},
+		{"POST /topics/orders/purge?all=true&confirm=yes&dry_run=true", "", "dry_run"},
+		{"DELETE /topics/orders?dry_run=true&confirm=yes", "", "dry_run"},
+	} {
+		if resp, text := r.raw(row.request, row.body); resp.StatusCode != http.StatusBadRequest || !strings.Contains(text, row.cause) {
+			t.Errorf("%s: %s %s", row.request, resp.Status, text)
+		}
+	}
+	r.wantUnread(2)
+}
+
+func TestTokenDoesNotOutliveItsTopic(t *testing.T) {
+	t.Parallel()
+	r := startBehind(t)
+	reset := map[string]any{"topic": "orders", "to": "end"}
+	first := r.unconfirmed("DELETE", "/topics/orders", nil, 2)
+	reset["confirm"] = r.unconfirmed("PUT", "/groups/billing/offsets", reset, 2).Token
+	r.sendOrders("c")
+	deletion := "/topics/orders?confirm=" + r.unconfirmed("DELETE", "/topics/orders?confirm="+first.Token, nil, 3).Token
+	r.must("DELETE", deletion, nil, nil)
+
+	r.must("POST", "/topics", map[string]any{"name": "orders", "queues": 1}, nil)
+	r.must("PUT", "/groups/billing/offsets", map[string]any{"topic": "orders", "to": "beginning"}, nil)
+	r.sendOrders("w", "x", "y", "z")
+	r.unconfirmed("PUT", "/groups/billing/offsets", reset, 4)
+	fresh := r.unconfirmed("DELETE", deletion, nil, 4)
+	r.wantUnread(4)
+	r.must("DELETE", "/topics/orders?confirm="+fresh.Token, nil, nil)
+}
+
 func TestResendSelectsExactlyAndOnce(t *testing.T) {
 	t.Parallel()
 	r := start(t)
