@@ -92,15 +92,15 @@ func FuzzProperties(f *testing.F) {
 			if !utf8.ValidString(e.Key) || !utf8.ValidString(e.Value) {
 				t.Fatalf("entry %d is not UTF-8", i)
 			}
-			kvs[i] = KV{e.Key, e.Value}
+			kvs[i] = e
 		}
 		again, err := ParseProperties([]byte(FormatProperties(kvs)))
 		if err != nil {
 			t.Fatalf("what was written does not parse: %v", err)
 		}
 		for i, e := range again {
-			if kvs[i] != (KV{e.Key, e.Value}) {
-				t.Fatalf("entry %d: wrote %q, read %q", i, kvs[i], KV{e.Key, e.Value})
+			if kvs[i] != e {
+				t.Fatalf("entry %d: wrote %q, read %q", i, kvs[i], e)
 			}
 		}
 		if len(again) != len(kvs) {

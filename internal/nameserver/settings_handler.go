@@ -62,7 +62,7 @@ func (h *settingsHandler) update(x *remoting.Exchange) (*remoting.Command, error
 		case !known:
 			h.log.Warn("setting not changed: unknown key", "key", p.Key, "addr", x.Conn.RemoteAddr())
 		case changed || h.unsaved.Has(p.Key):
-			altered = append(altered, config.KV{Key: p.Key, Value: p.Value})
+			altered = append(altered, p)
 			pending := h.config.Pending(p.Key)
 			h.log.Info("setting changed", "key", p.Key, "value", p.Value, "addr", x.Conn.RemoteAddr(), "restart", pending)
 			if pending {

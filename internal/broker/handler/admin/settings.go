@@ -243,11 +243,7 @@ func (h *SettingsHandler) execute(x *remoting.Exchange, properties []config.Prop
 func (h *SettingsHandler) Change(changes []config.KV, from string) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	properties := make([]config.Property, len(changes))
-	for i, kv := range changes {
-		properties[i] = config.Property{Key: kv.Key, Value: kv.Value}
-	}
-	u := h.setLocked(properties, from)
+	u := h.setLocked(changes, from)
 	if len(u.changed) == 0 {
 		return nil
 	}
