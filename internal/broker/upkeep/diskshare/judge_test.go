@@ -40,6 +40,7 @@ func TestJudge(t *testing.T) {
 		cap      int64 // in percent; 0: unlimited
 		refused  map[string]int64
 	}{
+		{what: "the sum of small backlogs is no topic", used: 85, claims: []Claim{claim(85, firmOf("a", 40), firmOf("", 40))}, refused: map[string]int64{"a": 40}},
 		{what: "a backlog below the limit", used: 85, claims: []Claim{claim(85, firmOf("a", 74))}},
 		{
 			what: "a large backlog beside small ones", used: 85,
@@ -91,6 +92,8 @@ func TestSharesOfSpareParts(t *testing.T) {
 	}{
 		"there is room":                              {85, []Backlog{spareOf("a", 40), optionalOf("b", 35)}, "39 -1 -1"},
 		"the disk is not full":                       {74, []Backlog{spareOf("a", 80), unclaimed("b", 6)}, "5 -1 -1"},
+		"optional parts stay then, too":              {74, []Backlog{optionalOf("a", 80)}, "-1 -1 -1"},
+		"small ones of another master have no cap":   {85, []Backlog{optionalOf("", 30), optionalOf("a", 20), firmOf("b", 25)}, "-1 -1 -1"},
 		"spare parts go first":                       {85, []Backlog{spareOf("a", 40), optionalOf("b", 30), firmOf("c", 15)}, "39 30 -1"},
 		"they go entirely":                           {85, []Backlog{spareOf("a", 10), optionalOf("b", 30), firmOf("c", 50)}, "9 0 25"},
 		"but the smallest stay":                      {85, []Backlog{spareOf("a", 10), unclaimed("d", 2), optionalOf("b", 30), firmOf("c", 50)}, "9 0 23"},
@@ -112,6 +115,15 @@ func TestSharesOfSpareParts(t *testing.T) {
 		if got := fmt.Sprint(inPercent(v.Small), inPercent(v.SpareCap), inPercent(v.OptionalCap)); got != row.want {
 			t.Errorf("%s: got %s, want %s", situation, got, row.want)
 		}
+	}
+}
+
+func TestBacklogsAddUp(t *testing.T) {
+	t.Parallel()
+	sum := Backlog{Firm: 1, Optional: 2, Spare: 3, Unclaimed: 4}
+	sum.Add(Backlog{Topic: "a", Firm: 10, Optional: 20, Spare: 30, Unclaimed: 40})
+	if sum != (Backlog{Firm: 11, Optional: 22, Spare: 33, Unclaimed: 44}) {
+		t.Errorf("the sum is %+v", sum)
 	}
 }
 

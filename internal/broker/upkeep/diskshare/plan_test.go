@@ -95,6 +95,7 @@ func TestWhatIsGivenUp(t *testing.T) {
 		"queues keep the same fraction":     {"a:oooooooo a:oooo", disk(Shares{0, 0, 30}), "6d 3d"},
 		"unclaimed messages are in the log": {"a:uuuu|uuuu>", disk(Shares{70, 20, Unlimited}), "2d"},
 		"a large topic is not copied":       {"a:uu|uu>uu b:uu|>uuuu", move(disk(Shares{50, Unlimited, Unlimited})), "4d 0"},
+		"a large spare part is copied":      {"a:ss|ss>ss", move(disk(Shares{0, Unlimited, Unlimited})), "0"},
 		"a small topic is copied":           {"a:uu|uu>uu", move(disk(Shares{60, 0, 0})), "0"},
 		"only expired messages may go": {"a:oooo", func(p Plan) {
 			p[0].Unexpired = 1
