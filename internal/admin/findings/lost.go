@@ -88,7 +88,7 @@ func (j *judgement) addLosses(list []protocol.Lost) {
 	f.count = sum
 }
 
-// lossText says what is lost, and why.
+// lossText returns a sentence about what is lost, and why.
 func (j *judgement) lossText(l protocol.Lost) string {
 	var text string
 	switch {

@@ -37,7 +37,7 @@ type Sighting struct {
 
 func (s Sighting) key() key { return key{s.Kind, s.Subject} }
 
-// reportSightings tells the server that judges what only this caller finds, and learns since when it does.
+// reportSightings sends the faults that only this caller finds to the judging server, which returns when each began.
 func (f *Facts) reportSightings(ctx context.Context, a *admin.Conn) {
 	judge := slices.IndexFunc(f.Reports, func(r Report) bool { return r.Judges })
 	if judge < 0 || f.Confined {
