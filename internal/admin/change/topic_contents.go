@@ -49,7 +49,7 @@ func readersOf(ctx context.Context, p *Plan, topic string) ([]reader, error) {
 // maxParallel is the number of groups whose progress is requested at the same time.
 const maxParallel = 16
 
-// add takes the queues of a topic and of its retries from the progress of the group.
+// add copies the queues of a topic and of its retries from the progress of the group.
 func (r *reader) add(topic string, progress *protocol.ConsumeStats) {
 	for q, offsets := range progress.OffsetTable {
 		switch origin, _ := protocol.SplitPopRetryTopic(r.group, q.Topic); {

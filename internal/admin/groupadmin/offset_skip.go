@@ -56,7 +56,7 @@ func PlanSkipAll(
 	return plan, nil
 }
 
-// NoteRemainingRetries tells the user the result of RemainingRetries, and how to skip them.
+// NoteRemainingRetries reports the result of RemainingRetries to the user, with the way to skip them.
 func NoteRemainingRetries(ctx context.Context, a *admin.Conn, t admin.Target, plan *OffsetPlan, topic string) {
 	due, mayWait := RemainingRetries(ctx, a, t, plan, topic)
 	for _, retries := range admin.SortedKeys(due) {
