@@ -79,13 +79,14 @@ type Config struct {
 	// Remote is how a console or a proxy without a broker reaches its cluster.
 	Remote Remote
 
-	HTTP         string // where health, metrics and profiles are served, HOST:PORT; "": nowhere
-	HTTPOptional bool   // the process runs without HTTP if its port is in use
-	Exporter     string // where only metrics are served, HOST:PORT; "": nowhere
-	RemotePprof  bool   // serve profiles to other machines, too
-	Version      string // of the binary
-	Revision     string // of the source, "" when unknown
-	Logger       *slog.Logger
+	HTTP          string // where health, metrics and profiles are served, HOST:PORT; "": nowhere
+	HTTPOptional  bool   // the process runs without HTTP if its port is in use
+	Exporter      string // where only metrics are served, HOST:PORT; "": nowhere
+	RemotePprof   bool   // serve profiles to other machines, too
+	PublicMetrics bool   // serve the metrics without a login, also with access control
+	Version       string // of the binary
+	Revision      string // of the source, "" when unknown
+	Logger        *slog.Logger
 
 	// Changes, if set, passes changed settings to the running roles.
 	Changes <-chan Changes

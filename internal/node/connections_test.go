@@ -12,8 +12,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/goddard-mq/goddard/internal/node/metrics"
 )
 
 // serveHTTP starts an HTTP server that closes connections only because of their number. It returns its address.
@@ -23,7 +21,7 @@ func serveHTTP(t *testing.T, open *connections) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	server := newHTTP(newHealth(), metrics.NewRegistry("v", "r"), profileAccess{}, slog.New(slog.DiscardHandler))
+	server := newHTTP(newHealth(), http.NotFoundHandler(), profileAccess{}, slog.New(slog.DiscardHandler))
 	server.ReadTimeout, server.ReadHeaderTimeout, server.ConnState = time.Hour, time.Hour, open.changed
 	go func() { _ = server.Serve(listener) }()
 	t.Cleanup(func() { _ = server.Close() })

@@ -23,8 +23,9 @@ func (n *node) startExporter(ctx context.Context) {
 		return
 	}
 	n.log.Info("serving metrics", "addr", l.Addr().String())
-	server := newHTTP(n.health, n.gatherer, profileAccess{}, n.log)
-	server.Handler = logPanics(metrics.Handler(n.gatherer, n.log), n.log)
+	handler := n.metricsHandler()
+	server := newHTTP(n.health, handler, profileAccess{}, n.log)
+	server.Handler = logPanics(handler, n.log)
 	n.serveHTTP("exporter of metrics", server, l)
 }
 

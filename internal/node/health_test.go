@@ -8,14 +8,12 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
-
-	"github.com/goddard-mq/goddard/internal/node/metrics"
 )
 
 func TestReady(t *testing.T) {
 	t.Parallel()
 	h := newHealth(RoleNameServer, RoleBroker)
-	handler := newHTTP(h, metrics.NewRegistry("v", "r"), profileAccess{}, slog.New(slog.DiscardHandler)).Handler
+	handler := newHTTP(h, http.NotFoundHandler(), profileAccess{}, slog.New(slog.DiscardHandler)).Handler
 	ask := func(path string) (int, string) {
 		w := httptest.NewRecorder()
 		handler.ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))
@@ -80,7 +78,7 @@ func TestProfilesAreLocal(t *testing.T) {
 		{false, "127.0.0.6:5000", "localhost", "", http.StatusForbidden},
 		{true, "192.0.2.1:5000", "queue.example.com", "X-Forwarded-For", http.StatusOK},
 	} {
-		handler := newHTTP(newHealth(), metrics.NewRegistry("v", "r"), profileAccess{everybody: tt.remotePprof}, slog.New(slog.DiscardHandler)).Handler
+		handler := newHTTP(newHealth(), http.NotFoundHandler(), profileAccess{everybody: tt.remotePprof}, slog.New(slog.DiscardHandler)).Handler
 		for _, path := range []string{"", "heap", "cmdline", "symbol"} {
 			r := httptest.NewRequest(http.MethodGet, "/debug/pprof/"+path, nil)
 			r.RemoteAddr, r.Host = tt.peer, tt.host

@@ -14,10 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/node/metrics"
 	"github.com/goddard-mq/goddard/internal/text/redact"
 )
 
@@ -26,12 +23,12 @@ import (
 const maxHeaderBytes = 16 << 10
 
 // newHTTP returns the HTTP server for the health checks, /metrics and /debug/pprof/.
-func newHTTP(h *health, registry prometheus.Gatherer, profiles profileAccess, logger *slog.Logger) *http.Server {
+func newHTTP(h *health, metrics http.Handler, profiles profileAccess, logger *slog.Logger) *http.Server {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", h.serveLive)
 	mux.HandleFunc("GET /readyz", h.serveReady)
 	mux.HandleFunc("GET /servingz", h.serveServing)
-	mux.Handle("GET /metrics", metrics.Handler(registry, logger))
+	mux.Handle("GET /metrics", metrics)
 	for path, serve := range map[string]http.HandlerFunc{
 		"/debug/pprof/": pprof.Index, "/debug/pprof/cmdline": serveCommandLine, "/debug/pprof/profile": pprof.Profile,
 		"/debug/pprof/symbol": pprof.Symbol, "/debug/pprof/trace": pprof.Trace,
@@ -96,7 +93,7 @@ func (n *node) startHTTP() {
 		}
 		return
 	}
-	server := newHTTP(n.health, n.gatherer, n.profileAccess(), n.log)
+	server := newHTTP(n.health, n.metricsHandler(), n.profileAccess(), n.log)
 	if n.cfg.Console != nil {
 		server.Handler = n.withConsole(server.Handler)
 	}

@@ -9,8 +9,6 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-
-	"github.com/goddard-mq/goddard/internal/node/metrics"
 )
 
 func TestPanicOfAnHTTPHandlerIsLogged(t *testing.T) {
@@ -32,7 +30,7 @@ func TestPanicOfAnHTTPHandlerIsLogged(t *testing.T) {
 func TestHeadersHaveTheStatedLimit(t *testing.T) {
 	t.Parallel()
 	s := httptest.NewUnstartedServer(nil)
-	s.Config = newHTTP(newHealth(), metrics.NewRegistry("v", "r"), profileAccess{}, slog.New(slog.DiscardHandler))
+	s.Config = newHTTP(newHealth(), http.NotFoundHandler(), profileAccess{}, slog.New(slog.DiscardHandler))
 	s.Start()
 	defer s.Close()
 	for size, want := range map[int]int{20<<10 - 200: http.StatusOK, 20 << 10: http.StatusRequestHeaderFieldsTooLarge} {

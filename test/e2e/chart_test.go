@@ -329,6 +329,8 @@ func TestChartRefusesMistakes(t *testing.T) {
 
 		"serviceMonitor: {enabled: true, interval: 5, scrapeTimeout: 1m}": "must not be longer",
 
+		"{serviceMonitor: {enabled: true}, auth: true, firstKey: {secretName: f}, clusterKey: {secretName: k}}": "needs a login",
+
 		"image: {tag: 1.10}": "Put the tag in quotes",
 		"image: {tag: 2.0}":  "Put the tag in quotes",
 

@@ -110,6 +110,7 @@ func TestChartPassesOnTheUsualValues(t *testing.T) {
 	const ingress = "ingress: {enabled: true, hosts: [{host: mq.test}]}"
 	const monitor = "serviceMonitor: {enabled: true, interval: 1m}"
 	const tls = "\ntls: {secretName: s}"
+	const auth = "\nauth: true\nfirstKey: {secretName: f}\nclusterKey: {secretName: k}"
 	for _, c := range []struct{ values, want string }{
 		{"stopGuard: null", "GODDARD_ALL_STOP_WAIT value: 900s"},
 		{"stopGuard: {allStopWaitSeconds: 20m}", "GODDARD_ALL_STOP_WAIT value: 1200s"},
@@ -124,6 +125,8 @@ func TestChartPassesOnTheUsualValues(t *testing.T) {
 		{"ingress: {enabled: true, hosts: [{host: mq.test}], annotations: {nginx.ingress.kubernetes.io/proxy-body-size: 0}}", `proxy-body-size": "0"`},
 		{ingress + tls, "appProtocol: https"},
 		{monitor, "port: http path: /metrics interval: 60s"},
+		{"serviceMonitor: {enabled: true, loginSecretName: l}" + auth, `basicAuth: username: {name: "l", key: username} password:`},
+		{monitor + auth + "\npublicMetrics: true", `GODDARD_PUBLIC_METRICS value: "true"`},
 		{monitor + tls, `scheme: https tlsConfig: serverName: mq.test.svc ca: {secret: {name: "s"`},
 	} {
 		out, err := renderText(t, c.values)

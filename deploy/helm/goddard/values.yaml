@@ -137,11 +137,14 @@ tls:
   clientAuth: none # optional or require: clients have certificates that ca.crt has signed
   userFrom: none # commonName, dnsName or email: that name in the certificate of a client is its user
 
+# With auth=true, /metrics needs the name and secret key of a viewer. true serves it to everybody, also through the Ingress.
+publicMetrics: false
 # Annotations with which Prometheus finds the pods.
 prometheusAnnotations: true
 # A ServiceMonitor for the Prometheus Operator, which must be installed.
 serviceMonitor:
   enabled: false
+  loginSecretName: "" # with auth=true: a Secret that you create, with the entries username and password of a viewer
   labels: {} # by which your Prometheus selects its monitors
   interval: "" # such as 30s. Default: that of Prometheus
   scrapeTimeout: ""
@@ -149,7 +152,7 @@ serviceMonitor:
   metricRelabelings: []
   tlsConfig: {} # default: verify the servers with ca.crt of tls.secretName
 
-# An Ingress for the web console. It also exposes /metrics, which needs no login.
+# An Ingress for the web console. It also leads to /metrics.
 ingress:
   enabled: false
   className: ""

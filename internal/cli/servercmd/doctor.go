@@ -76,7 +76,9 @@ nothing is changed. The exit code is 1 if there is a failure. For a running clus
 		},
 	}
 	f.addTo(cmd, roles{nameServer: true, broker: true, controller: true, proxy: true})
-	for _, name := range []string{"print-config", "log-level", "log-format", "log-file", "log-file-size", "log-files", "remote-pprof"} {
+	for _, name := range []string{
+		"print-config", "log-level", "log-format", "log-file", "log-file-size", "log-files", "remote-pprof", "public-metrics",
+	} {
 		_ = cmd.Flags().MarkHidden(name) // of servers only
 	}
 	output.AddTo(cmd, "text", "json")

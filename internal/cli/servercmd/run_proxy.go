@@ -127,6 +127,7 @@ func (f *serverFlags) loadWithoutSettings(s *settings, flags *pflag.FlagSet, env
 		return nil, err
 	}
 	s.node.RemotePprof = f.remotePprof
+	s.node.PublicMetrics = f.publicMetrics
 	if err := f.loadExtras(s, environ); err != nil {
 		return nil, err
 	}

@@ -56,6 +56,7 @@ type serverFlags struct {
 	auth             authMode
 	firstKeyFile     string
 	remotePprof      bool
+	publicMetrics    bool
 	logLevel         string
 	logFormat        string
 	logFile          string
@@ -171,6 +172,7 @@ func (f *serverFlags) addTo(cmd *cobra.Command, r roles) {
 		f.addSSO(flags)
 	}
 	flags.BoolVar(&f.remotePprof, "remote-pprof", false, "allow other machines to use /debug/pprof")
+	flags.BoolVar(&f.publicMetrics, "public-metrics", false, "serve /metrics without a login, also with access control")
 	if r.broker {
 		flags.VarP((*command.AddrList)(&f.nameServers), "nameserver", "n",
 			"name servers that the broker registers with, separated by ; or ,"+r.nameServerDefault())

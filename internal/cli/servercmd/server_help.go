@@ -25,7 +25,7 @@ func serverFlagGroups() []flagGroup {
 		{"Settings", "config set print-config memory proxy-config ignore-setting"},
 		{"Cluster", "cluster-key-* replicas groups rack nameserver"},
 		{"Ports", "*-listen kafka-advertise listener console"},
-		{"Security", "first-key-file grpc-cert-file grpc-key-file remote-pprof"},
+		{"Security", "first-key-file grpc-cert-file grpc-key-file remote-pprof public-metrics"},
 		{"Logging", "log-*"},
 		{"Single sign-on for the console", "oidc-*"},
 		{"Mirror of another cluster", "mirror mirror-*"},

@@ -136,6 +136,7 @@ func (f *serverFlags) loadServer(
 		return err
 	}
 	s.node.RemotePprof = f.remotePprof
+	s.node.PublicMetrics = f.publicMetrics
 	s.node.ClusterKey = clusterkey.Config{File: f.keyFile, Optional: f.keyOptional}
 	if err := f.applyLayers(s, flags, below, above); err != nil {
 		return err

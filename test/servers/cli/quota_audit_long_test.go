@@ -198,7 +198,12 @@ func TestQuotas(t *testing.T) {
 func (g *certified) https(t *testing.T, path string) (status int, body string) {
 	t.Helper()
 	client := http.Client{Transport: &http.Transport{TLSClientConfig: g.config(t, g.client), DisableKeepAlives: true}, Timeout: patience}
-	resp, err := client.Get(g.says["console"] + path)
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, g.says["console"]+path, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	req.SetBasicAuth("root", rootSecret)
+	resp, err := client.Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}

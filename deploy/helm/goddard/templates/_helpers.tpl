@@ -124,6 +124,9 @@ GODDARD_TLS_CA_FILE: /etc/goddard-tls/ca.crt
 {{- fail "auth needs clusterKey.secretName, so that the servers can authenticate each other" }}
 {{- end }}
 GODDARD_AUTH: {{ quote . }}
+{{- if eq (toString $.Values.publicMetrics) "true" }}
+GODDARD_PUBLIC_METRICS: true
+{{- end }}
 GODDARD_FIRST_KEY_FILE: /etc/goddard-first-key/{{ $.Values.firstKey.secretKey | default "key" }}
 {{- end }}
 {{- with .Values.backup }}

@@ -92,8 +92,9 @@ mirror:
 s3: {secretName}
 serviceAccount: {create, name, annotations}
 tls: {secretName, mode, hasCA, clientAuth, userFrom}
+publicMetrics:
 prometheusAnnotations:
-serviceMonitor: {enabled, labels, interval, scrapeTimeout, relabelings, metricRelabelings, tlsConfig}
+serviceMonitor: {enabled, loginSecretName, labels, interval, scrapeTimeout, relabelings, metricRelabelings, tlsConfig}
 ingress: {enabled, className, annotations, hosts, tls}
 podAnnotations:
 podLabels:

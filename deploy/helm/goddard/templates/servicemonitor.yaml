@@ -17,6 +17,13 @@ spec:
     # Only the servers' own Service has this port. It includes the pods that are not ready.
     - port: http
       path: /metrics
+      {{- if $monitor.loginSecretName }}
+      basicAuth:
+        username: {name: {{ quote $monitor.loginSecretName }}, key: username}
+        password: {name: {{ quote $monitor.loginSecretName }}, key: password}
+      {{- else if and (eq (include "goddard.auth" .) "on") (ne (toString .Values.publicMetrics) "true") }}
+      {{- fail "with auth=true, Prometheus needs a login: set serviceMonitor.loginSecretName, or publicMetrics=true" }}
+      {{- end }}
       {{- with $interval }}
       interval: {{ . }}s
       {{- end }}
