@@ -96,6 +96,9 @@ func (s *Store) Info() Info {
 	return i
 }
 
+// LogIsFull reports whether messages are refused, and more space on the log's disk might help.
+func (s *Store) LogIsFull() bool { return s.Writable() != nil && !s.cleaner.DataDiskIsFuller() }
+
 // Now returns the time by which messages age: see retention.Cleaner.Now.
 func (s *Store) Now() time.Time { return s.cleaner.Now() }
 

@@ -56,6 +56,9 @@ func (f *Facts) sharedDisks() (disks []disk) {
 	return disks
 }
 
+// sameDisk is how much two measurements of one disk may differ.
+const sameDisk = 0.02
+
 // diskUsage adds a disk that is nearly full. That needs no person while retention keeps room by removing consumed messages.
 func (j *judgement) diskUsage(d disk) {
 	first := d.brokers[0]
@@ -63,11 +66,15 @@ func (j *judgement) diskUsage(d disk) {
 	if len(d.brokers) > 1 {
 		owner = j.Say("server %s", d.server)
 	}
-	var used float64
+	var used, data float64
 	var keepsRoom bool
 	for _, n := range d.brokers {
 		used = max(used, n.Number("commitLogDiskRatio"))
+		data = max(data, n.Number("consumeQueueDiskRatio"))
 		keepsRoom = keepsRoom || n.Table[protocol.KeepsRoomKey] != ""
+	}
+	if data > used+sameDisk { // The log has a disk of its own.
+		used, owner = data, j.Say("the data directory of %s", owner)
 	}
 	add := func(severity Severity, cause string) {
 		j.add(DiskFull, severity, OfBroker, first.Addr, describeCluster, cause)

@@ -6,11 +6,21 @@ package findings
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
+
+func TestFullDataDiskBesideTheDiskOfTheLog(t *testing.T) {
+	t.Parallel()
+	n := clusteradmin.NodeInfo{Table: map[string]string{"commitLogDiskRatio": "0.20", "consumeQueueDiskRatio": "0.88"}}
+	found := Of(Judge(&Facts{Nodes: []clusteradmin.NodeInfo{n}}, English{}), DiskFull)
+	if len(found) != 1 || found[0].Severity != Error || !strings.HasPrefix(found[0].Cause, "The disk of the data directory of") {
+		t.Errorf("got %+v", found)
+	}
+}
 
 func TestBrokersOfAServerShareOneFindingAboutTheDisk(t *testing.T) {
 	t.Parallel()

@@ -115,12 +115,21 @@ func (c *Cleaner) noteCrowding() {
 	c.disks.crowded.Store(c.usedPercent() > level && !c.cleaningHelps(level))
 }
 
+// DataDiskIsFuller reports whether the log has a disk of its own, and that of the root directory is fuller.
+func (c *Cleaner) DataDiskIsFuller() bool {
+	log, queues := c.DiskUsage()
+	return log != nil && queues != nil && log.Device != queues.Device && queues.Ratio() > log.Ratio()
+}
+
 // fullError returns the refusal of a full disk at its present usage in percent. It includes why the last round has not
 // freed space.
 func (c *Cleaner) fullError(used int) error {
 	cfg := c.o.Config()
 	_, clean, refuse := cfg.DiskLevels()
 	text := fmt.Sprintf("disk is %d %% full; messages are refused above %d %% (diskSpaceWarningLevelRatio)", used, refuse)
+	if c.DataDiskIsFuller() {
+		return fmt.Errorf("%s; this is the disk of %s, not that of the log, so free or add space there", text, c.o.Root)
+	}
 	switch {
 	case used <= refuse:
 		text += fmt.Sprintf(", until the usage is down to %d %%", clean)

@@ -35,7 +35,7 @@ func (s *Service) measureRoom() *room {
 		forLog:     info.LogMax - info.LogMin + max(info.DiskFree-info.DiskTotal/100*int64(100-refuse), 0),
 		logEnd:     info.LogMax,
 		newestFile: info.LogMax - info.LogMax%s.d.FileBytes,
-		full:       p.Store.Writable() != nil,
+		full:       p.Store.LogIsFull(),
 	}
 }
 

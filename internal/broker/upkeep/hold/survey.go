@@ -138,7 +138,7 @@ func (s *Service) Faults() (faults []protocol.GroupFault) {
 			effect = "backlogs, and sends to the topic are refused"
 		}
 		when := "at 100 %"
-		if s.Refusal(h.Topic) != nil || s.parts.Load().Store.Writable() != nil { // Other data may have filled the rest of the disk.
+		if s.Refusal(h.Topic) != nil || s.parts.Load().Store.LogIsFull() { // Other data may have filled the rest of the disk.
 			when = "now"
 		}
 		dropped := protocol.DroppedTopic{Group: h.Group, Topic: h.Topic}
