@@ -186,6 +186,23 @@ func TestPopRetriesAndDeadLetters(t *testing.T) {
 	p.gets("")
 }
 
+func TestPopTimeoutDropsAnEarlierFailureReason(t *testing.T) {
+	t.Parallel()
+	p := start(t).popper(func(c *protocol.SubscriptionGroupConfig) { c.RetryMaxTimes = 0 })
+	p.send(p.topicName, "a", props(message.PropFailureReason+"=earlier"))
+	p.readable(p.topicName, 0, 1)
+	m := p.gets("a")[0]
+	if _, found := message.FindProperty(m.Properties, message.PropFailureReason); !found {
+		t.Fatal("the message has no reason to begin with")
+	}
+	p.hide(m, 0)
+	dead := protocol.DeadLetterTopic(p.groupName)
+	p.readable(dead, 0, 1)
+	if reason, found := message.FindProperty(p.first(dead, 0).Properties, message.PropFailureReason); found {
+		t.Errorf("the dead letter has the reason %q", reason)
+	}
+}
+
 // FR-080.
 func TestPopHandleAfterChange(t *testing.T) {
 	t.Parallel()
