@@ -57,6 +57,12 @@ func (b *Broker) openLedger(_ context.Context, d *Deps) error {
 			}
 		},
 		Cleaned: b.lost.Save,
+		Unreadable: func(r store.Removal) {
+			if b.state.Leads() {
+				b.lost.Unreadable(r)
+			}
+		},
+		Run: b.lost.Run,
 	})
 	return nil
 }

@@ -109,7 +109,7 @@ func (s *Store) assembleWriters() {
 // assembleRepair creates the parts that repair damaged records and queue entries, and that report such damage in the
 // server log.
 func (s *Store) assembleRepair() {
-	s.damage = &damageLog{logger: s.deps.Logger, path: s.log.Files().Path}
+	s.damage = &damageLog{logger: s.deps.Logger, owner: s.deps.State, path: s.log.Files().Path}
 	s.repairer = &Repairer{
 		logger:       s.deps.Logger,
 		log:          s.log,

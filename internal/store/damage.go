@@ -15,13 +15,14 @@ import (
 // damageLog counts the damage that readers detect, and logs each place at most once in a while.
 type damageLog struct {
 	logger *slog.Logger
+	owner  State
 	path   func(physical int64) string // of the log file that holds an offset
 	count  atomic.Int64
 
-	mu      vsync.Mutex
-	since   time.Time                // start of the current damageInterval
-	logged  map[damagePlace]struct{} // since then
-	skipped int                      // places since then that were not logged
+	mu       vsync.Mutex
+	since    time.Time                // start of the current damageInterval
+	logged   map[damagePlace]struct{} // since then
+	unlogged int                      // places since then that were not logged
 }
 
 // damagePlace is a physical offset in the log, or the number of a unit in a queue.
@@ -57,23 +58,28 @@ func (d *damageLog) unit(q *consumequeue.Queue, n int64, err error) {
 		"topic", q.Name().Topic, "queue", q.Name().ID, "file", path, "offset", at, "entry", n, "err", err)
 }
 
+// skipped tells the owner that a reader has skipped the offsets [from, to) of a queue.
+func (d *damageLog) skipped(q *queue, from, to int64) {
+	d.owner.Unreadable(Removal{Topic: q.name().Topic, QueueID: q.name().QueueID, From: from, To: to})
+}
+
 // add counts damage and reports whether to log it.
 func (d *damageLog) add(place damagePlace) bool {
 	d.count.Add(1)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if now := time.Now(); now.Sub(d.since) > damageInterval {
-		if d.skipped > 0 {
-			d.logger.Error("further damage was found but not logged", "reads", d.skipped, "interval", now.Sub(d.since).Round(time.Second))
+		if d.unlogged > 0 {
+			d.logger.Error("further damage was found but not logged", "reads", d.unlogged, "interval", now.Sub(d.since).Round(time.Second))
 		}
-		d.since, d.skipped = now, 0
+		d.since, d.unlogged = now, 0
 		d.logged = make(map[damagePlace]struct{})
 	}
 	if _, ok := d.logged[place]; ok {
 		return false
 	}
 	if len(d.logged) >= maxDamageLines {
-		d.skipped++
+		d.unlogged++
 		return false
 	}
 	d.logged[place] = struct{}{}

@@ -68,7 +68,7 @@ func (rr *recordReader) ReadProperties(buffer []byte, physicalOffset int64, r *m
 		}
 	}
 	if bad := (*commitlog.BadRecord)(nil); errors.As(err, &bad) {
-		rr.damage.record(nil, consumequeue.Unit{PhysicalOffset: physicalOffset, Size: r.Size}, err)
+		rr.noteDamage(physicalOffset, r.Size, err)
 	}
 	if errors.Is(err, commitlog.ErrNoRecord) || vfs.DataLost(err) {
 		return buffer, fmt.Errorf("%w: %w", ErrNoMessage, err)
@@ -82,7 +82,7 @@ func (rr *recordReader) readRecord(dst []byte, physical int64, r *message.Record
 	dst, err := rr.log.ReadRecord(dst, physical, r)
 	bad := (*commitlog.BadRecord)(nil)
 	known := exists || (errors.Is(err, commitlog.ErrNoRecord) && rr.repairer.hadRecord(physical))
-	if !known && errors.As(err, &bad) && !rr.isQueued(physical) {
+	if !known && errors.As(err, &bad) && rr.placeOf(physical).Topic == "" {
 		return dst[:had], commitlog.ErrNoRecord // the body of another message looks like a damaged record
 	}
 	if err != nil && (known || errors.As(err, &bad) || vfs.DataLost(err)) {
@@ -98,19 +98,30 @@ func (rr *recordReader) readRecord(dst []byte, physical int64, r *message.Record
 		return dst, nil
 	}
 	if errors.As(err, &bad) || vfs.DataLost(err) {
-		rr.damage.record(nil, consumequeue.Unit{PhysicalOffset: physical, Size: r.Size}, err)
+		rr.noteDamage(physical, r.Size, err)
 	}
 	return dst, err
 }
 
-// isQueued reports whether a queue has the message at a physical offset. Its body may be damaged.
-func (rr *recordReader) isQueued(physical int64) bool {
+// noteDamage reports a damaged record that was not read from its queue.
+func (rr *recordReader) noteDamage(physical int64, size int32, err error) {
+	rr.damage.record(nil, consumequeue.Unit{PhysicalOffset: physical, Size: size}, err)
+	rr.damage.owner.Unreadable(rr.placeOf(physical))
+}
+
+// placeOf returns where a queue has the message at a physical offset, whose body may be damaged. If none is found, the
+// result has no topic, as State.Unreadable describes.
+func (rr *recordReader) placeOf(physical int64) Removal {
+	unknown := Removal{From: physical, To: physical + 1}
 	var r message.Record
 	if _, err := rr.log.ReadWithoutBody(nil, physical, &r); err != nil {
-		return false
+		return unknown
 	}
 	entries := rr.entryReader.entries(string(r.Topic), r.QueueID, r.QueueOffset, 1, false)
-	return len(entries) == 1 && entries[0].PhysicalOffset == physical
+	if len(entries) != 1 || entries[0].PhysicalOffset != physical {
+		return unknown
+	}
+	return Removal{Topic: string(r.Topic), QueueID: r.QueueID, From: r.QueueOffset, To: r.QueueOffset + 1}
 }
 
 // EachRecord calls use for the records from a physical offset to the end of the log, in order, until it returns false. The last ones may

@@ -62,6 +62,9 @@ type State interface {
 	Free(end int64) (keep bool)
 	// Expired is called after messages were removed because of their age or for lack of disk space. It may block.
 	Expired(r []Removal, why Cause)
+	// Unreadable is called each time a reader meets messages that are damaged and cannot be repaired. If the queue of a
+	// message is unknown, r has no topic, and From is its physical offset. The reader may hold locks, so it must not block.
+	Unreadable(r Removal)
 	// Cleaned is called at the end of a cleaning round that has removed messages. It may block.
 	Cleaned()
 }
@@ -134,6 +137,7 @@ func (NoState) FreesSpace([]byte) bool   { return false }
 func (NoState) Free(int64) bool          { return false }
 func (NoState) Needs() int64             { return math.MaxInt64 }
 func (NoState) Expired([]Removal, Cause) {}
+func (NoState) Unreadable(Removal)       {}
 func (NoState) Cleaned()                 {}
 
 // NoGroup implements Group for a store that cannot ask other brokers.

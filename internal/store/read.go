@@ -217,6 +217,7 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 				return done, false
 			}
 			x.local.damage.unit(x.q.Queue, n+int64(done), errNoUnit)
+			x.local.damage.skipped(x.q, res.Next, res.Next+1)
 			res.Next++
 			done++
 			continue
@@ -240,7 +241,11 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 		done++
 		before := res.Next
 		res.Next = next
-		if u.Filler() || u.PhysicalOffset < x.skipBelow {
+		if u.Filler() {
+			continue
+		}
+		if u.PhysicalOffset < x.skipBelow {
+			x.noteSkipped(u, n+int64(done-1))
 			continue
 		}
 		res.SuggestSlave = u.PhysicalOffset < x.recentFrom

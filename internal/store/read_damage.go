@@ -74,10 +74,19 @@ func (x *reading) recordFailed(u consumequeue.Unit, n int64, err error) {
 		x.fault = fmt.Errorf("read the message at physical offset %d: %w", u.PhysicalOffset, err)
 		return
 	}
+	x.noteSkipped(u, n)
 	x.lastRecordMissing = true
 	if gone {
 		files := log.Files()
 		x.skipBelow = files.Start(u.PhysicalOffset) + files.FileSize()
+	}
+}
+
+// noteSkipped reports the messages of unit n as lost, unless retention has removed them.
+func (x *reading) noteSkipped(u consumequeue.Unit, n int64) {
+	if u.PhysicalOffset >= x.local.log.Min() {
+		from, to := u.Offsets(n)
+		x.local.damage.skipped(x.q, from, to)
 	}
 }
 

@@ -30,9 +30,29 @@ type cold struct {
 	placed []Appended
 	sizes  []int64
 	log    lines
+	lost   skips
 }
 
 const coldCount = 40
+
+// skips takes what a store reports as unreadable.
+type skips struct {
+	NoState
+	offsets sync.Map // has the queue offsets in topic T
+}
+
+func (s *skips) Unreadable(r Removal) {
+	for n := r.From; n < r.To && r.Topic == "T"; n++ {
+		s.offsets.Store(n, true)
+	}
+}
+
+func (s *skips) list() (all []int64) {
+	for n := range s.offsets.Range {
+		all = append(all, n.(int64))
+	}
+	return all
+}
 
 // lines takes log lines.
 type lines struct {
@@ -68,7 +88,7 @@ func openCold(t *testing.T) *cold {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	c.Store = open(t, c.cfg, on(c.disk), func(d *Deps) { d.Logger = slog.New(slog.NewTextHandler(&c.log, nil)) })
+	c.Store = open(t, c.cfg, on(c.disk), func(d *Deps) { d.Logger, d.State = slog.New(slog.NewTextHandler(&c.log, nil)), &c.lost })
 	return c
 }
 
@@ -191,6 +211,9 @@ func TestBitFlipsInTheLog(t *testing.T) {
 				if res, err := c.Query(t.Context(), "T", "all", 64, 0, math.MaxInt64); err != nil || res.Count != coldCount-1 {
 					t.Errorf("%d messages by key, %v", res.Count, err)
 				}
+				if lost := c.lost.list(); len(lost) != 1 || lost[0] != victim {
+					t.Errorf("the owner is told of the messages %v", lost)
+				}
 			})
 		}
 	}
@@ -217,8 +240,8 @@ func TestBitFlipsInAQueue(t *testing.T) {
 			}
 		}
 	}
-	if n := c.Info().Damaged; n != 0 {
-		t.Errorf("%d are counted as skipped", n)
+	if n := c.Info().Damaged; n != 0 || c.lost.list() != nil {
+		t.Errorf("%d are counted as skipped, and %v are reported", n, c.lost.list())
 	}
 	if !strings.Contains(c.log.String(), "file=/store/consumequeue/T/0/"+segment.Name(0)+" offset=260 ") {
 		t.Errorf("the log does not name the entry: %s", c.log.String())

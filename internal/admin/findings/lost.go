@@ -93,7 +93,7 @@ func (j *judgement) lossText(l protocol.Lost) string {
 	var text string
 	switch {
 	case l.Topic == "":
-		text = j.Say("Lost messages in further topics: %d.", l.Messages)
+		text = j.Say("Lost messages of other or unknown topics: %d.", l.Messages)
 	case protocol.IsDeadLetterTopic(l.Topic):
 		text = j.Say("Lost dead letters that were not resent: %d.", l.Messages)
 	case l.Group != "":

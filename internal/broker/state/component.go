@@ -149,6 +149,8 @@ type Component struct {
 	FreesSpace func(kind string) bool
 	// Expired is called in every role after retention has removed messages. It may block.
 	Expired func(r []store.Removal, why store.Cause)
+	// Unreadable is called in every role when a reader skips damaged messages, but never before Open. It must not block.
+	Unreadable func(r store.Removal)
 	// Cleaned is called at the end of a cleaning round that has removed messages, but never before Open. It may block.
 	Cleaned func()
 	// Pending returns the number of messages that the component still has to deliver at the master. Draining or

@@ -93,6 +93,14 @@ func (s ForStore) Expired(r []store.Removal, why store.Cause) {
 	}
 }
 
+func (s ForStore) Unreadable(r store.Removal) {
+	for _, c := range s.components() {
+		if c.Unreadable != nil && s.opened.Load() {
+			c.Unreadable(r)
+		}
+	}
+}
+
 func (s ForStore) Cleaned() {
 	for _, c := range s.components() {
 		if c.Cleaned != nil && s.opened.Load() {

@@ -6,7 +6,10 @@
 package cluster
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -18,6 +21,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/retain"
+	"github.com/goddard-mq/goddard/internal/disk/segment"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -67,6 +72,38 @@ func TestLostBacklogHasAFinding(t *testing.T) {
 		s.start()
 		w.awaitHealth()
 		w.awaitFinding(findings.MessagesLost, "billing", text)
+	})
+}
+
+// The only copy of an unread message in the log has a flipped bit, and a reader skips it.
+func TestDamagedMessageHasAFinding(t *testing.T) {
+	scenario(t, "single", func(w *world) {
+		s, orders := w.servers()[0], w.createTopic(topic{name: "orders"})
+		w.createGroup("billing", orders)
+		p, err := client.NewProducer(w.clientOptions())
+		w.must(err)
+		defer func() { _ = p.Close() }()
+		const victim = "the body that is damaged"
+		for _, body := range []string{"first", victim, "last"} {
+			w.must(errOf(p.Send(w.ctx, &client.Message{Topic: orders.name, Body: []byte(body)})))
+		}
+		plan, err := groupadmin.PlanReset(w.ctx, w.admin(), everywhere, "billing", "orders", nil, groupadmin.Position{Offset: new(int64(0))})
+		w.must(err)
+		w.must(errOf(groupadmin.SetOffsets(w.ctx, w.admin(), plan)))
+		s.stop()
+		s.start() // The messages are now only on the disk.
+		w.awaitHealth()
+		name := filepath.Join(dataDir, "store", "commitlog", segment.Name(0))
+		content, err := vfs.ReadFile(s.Disk, name)
+		w.must(err)
+		file, err := s.Disk.Open(name, os.O_RDWR)
+		w.must(err)
+		_, err = file.WriteAt([]byte("T"), int64(bytes.Index(content, []byte(victim))))
+		w.must(errors.Join(err, file.Close()))
+		for range 2 {
+			_, _ = w.readTopic(w.ctx, orders.name)
+		}
+		w.awaitFinding(findings.MessagesLost, "billing", "topic orders: 1.")
 	})
 }
 

@@ -139,6 +139,7 @@ func (c *Compactor) Lead() error {
 			if err := c.newWriter(name, s.LogEnd()).commit(to); err != nil {
 				return err
 			}
+			c.d.Lost.Add(protocol.LostByDamage, name.Topic, to-from)
 		}
 	}
 	c.accepted.Store(true)

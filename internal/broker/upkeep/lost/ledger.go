@@ -36,18 +36,20 @@ type Deps struct {
 
 // Ledger holds the recent losses of a broker. It is safe for concurrent use. A nil Ledger ignores Add and Record.
 type Ledger struct {
-	d Deps
+	d    Deps
+	wake chan struct{} // tells Run that damaged has grown
 
 	saving vsync.Mutex // is held while the file is written
 
 	mu      vsync.Mutex
 	entries []protocol.Lost
 	unsaved bool
+	damaged []damagedPart
 }
 
 // Open reads the losses of earlier runs. A file that cannot be read does not stop the broker.
 func Open(d Deps) *Ledger {
-	l := &Ledger{d: d}
+	l := &Ledger{d: d, wake: make(chan struct{}, 1)}
 	_, err := statefile.Load(d.FS, l.path(), func(content []byte) error {
 		l.entries = nil
 		return javajson.Unmarshal(content, &l.entries)

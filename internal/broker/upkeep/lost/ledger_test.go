@@ -4,6 +4,7 @@
 package lost_test
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -90,6 +91,26 @@ func TestLossesInALogFile(t *testing.T) {
 			p.Want("the losses", summary(l), row.want)
 		})
 	}
+}
+
+func TestUnreadableMessagesCountOnce(t *testing.T) {
+	t.Parallel()
+	brokerparts.Run(t, "several readers skip them", func(p *brokerparts.Parts) {
+		addGroups(p)
+		l := open(p)
+		ctx, stop := context.WithCancel(context.Background())
+		defer stop()
+		go func() { _ = l.Run(ctx) }()
+		for _, from := range []int64{15, 13} {
+			for n := from; n < 18; n++ {
+				l.Unreadable(removal("orders", n, n+1))
+			}
+			l.Unreadable(removal("", 4096, 4097))
+			p.Pass(time.Second)
+		}
+		p.Want("the losses", summary(l), "orders/billing:4 orders/forgotten:5 /:1")
+		p.Want("the losses after a restart", summary(open(p)), summary(l))
+	})
 }
 
 func TestLossOutlastsARestartAndEnds(t *testing.T) {
