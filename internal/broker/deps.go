@@ -81,6 +81,10 @@ type Deps struct {
 	// InFile holds the names of the settings in the configuration file. A slave does not inherit these settings from
 	// its master.
 	InFile []string
+	// MayGetNamespaces is true for a broker without controllers that has no data, and no value of enableNamespaces.
+	MayGetNamespaces bool
+	// Alone is true if the broker is the only one of its name servers, unless others join later.
+	Alone bool
 	// Original loads the settings without the changes that requests have made. If it is nil, they are the defaults.
 	Original func() (*Config, error)
 

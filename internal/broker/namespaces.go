@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/namespace"
+	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/broker/replica/isolation"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/config"
@@ -28,6 +29,26 @@ func (b *Broker) newNamespaceEdge() *namespace.Edge {
 
 // NamespaceMode returns how the broker treats a client that names a namespace. It does not block.
 func (b *Broker) NamespaceMode() namespace.Mode { return b.isolation.Mode() }
+
+// beginsWithNamespaces reports whether a new broker without controllers turns namespaces on: it begins a new
+// installation, or joins one that has them. Other brokers may have data without namespaces, so no answer means no.
+func (b *Broker) beginsWithNamespaces(ctx context.Context, d *Deps) bool {
+	cfg := b.cfg.Load()
+	switch {
+	case !d.MayGetNamespaces, d.reopened != nil:
+		return false
+	case d.Alone && cfg.Identity.Role != brokerconfig.Slave:
+		return true
+	case d.Alone, len(cfg.Names.Addrs) == 0:
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, formatTimeout)
+	defer cancel()
+	client, nameServers := b.earlyClient(d)
+	defer func() { _ = client.Close() }()
+	resp, err := nameServers.Call(ctx, namespace.Query(cfg.Identity.Cluster))
+	return err == nil && resp.Fields.Text(namespace.QueryField) == "true"
+}
 
 func (b *Broker) createIsolation(context.Context, *Deps) error {
 	b.isolation = isolation.New(isolation.Deps{

@@ -90,7 +90,7 @@ func (b *Broker) createTransactions(fsys vfs.FS, path string) {
 			}
 		},
 		Producers: b.members.ProducerConns, MayCheck: b.mayCheck,
-		Confirmed:  b.members.Confirmed,
+		Confirmed:  func(p group.Peer) bool { return b.members.Confirmed(p) || !b.limits.InUse() },
 		Namespaces: func() bool { return b.isolation.InCluster() },
 		CreateTopic: func() error {
 			c := protocol.NewTopicConfig(protocol.TopicTransCheckMax)

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/broker/handler/admin"
 	"github.com/goddard-mq/goddard/internal/broker/replica/datasettings"
@@ -26,7 +27,7 @@ import (
 )
 
 // inheritSettings applies the settings that are saved with the data, before anything uses them.
-func (b *Broker) inheritSettings(_ context.Context, d *Deps) error {
+func (b *Broker) inheritSettings(ctx context.Context, d *Deps) error {
 	cfg := b.cfg.Load()
 	deps := datasettings.Deps[Config]{
 		Logger: b.log, FS: d.FS, Root: cfg.Store.Root, Config: b.cfg, Defaults: new(DefaultConfig()),
@@ -49,6 +50,8 @@ func (b *Broker) inheritSettings(_ context.Context, d *Deps) error {
 	}
 	if d.Mirror != nil {
 		deps.Seed = d.Mirror.Settings
+	} else if b.beginsWithNamespaces(ctx, d) {
+		deps.Seed = map[string]string{namespace.Setting: "true"}
 	}
 	if path := cfg.Identity.ChangesPath; path != "" {
 		changes, _ := config.LoadChanges(d.FS, path) // whoever has loaded the settings has reported a damaged file

@@ -30,9 +30,8 @@ func (b *Broker) checkRivals(ctx context.Context, d *Deps) error {
 	if id.Role == brokerconfig.Slave || len(cfg.Names.Addrs) == 0 || d.reopened != nil {
 		return nil
 	}
-	client := remoting.NewClient(nil, d.Key.Dial, b.clientConfig())
+	client, nameServers := b.earlyClient(d)
 	defer func() { _ = client.Close() }()
-	nameServers := route.NewNameServers(route.Addresses{Fixed: cfg.Names.Addrs}, route.AsServer(client), formatTimeout)
 	g, _ := registeredGroup(ctx, nameServers, id.Name)
 	if g == nil || g.Cluster != id.Cluster { // The name servers refuse a broker whose name another cluster has.
 		return nil
@@ -54,6 +53,13 @@ func (b *Broker) checkRivals(ctx context.Context, d *Deps) error {
 		}
 	}
 	return nil
+}
+
+// earlyClient returns a client for the first steps of the start, and the name servers behind it. The caller closes it.
+func (b *Broker) earlyClient(d *Deps) (*remoting.Client, *route.NameServers) {
+	client := remoting.NewClient(nil, d.Key.Dial, b.clientConfig())
+	addrs := route.Addresses{Fixed: b.cfg.Load().Names.Addrs}
+	return client, route.NewNameServers(addrs, route.AsServer(client), formatTimeout)
 }
 
 // registeredGroup returns a broker group as a name server has it, or nil.

@@ -20,6 +20,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/observe/events"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -251,6 +252,11 @@ func (j *joiner) create(others []protocol.ControllerJoinResponse) error {
 	// mirror, or if one of its first servers already has messages or runs an older version.
 	if j.beginsEmpty(others) {
 		s.finishUpgrade(dataformat.Current)
+		if ops := j.cfg.FirstEntries; len(ops) > 0 {
+			if err := s.changeMetadata(&ChangeMetadata{ID: id, Change: metadata.Change{Ops: ops}}); err != nil {
+				return err
+			}
+		}
 	}
 	if j.cfg.Mirror { // the promotion chooses the first masters
 		s.Mirror, s.GroupCount, s.Groups, s.Placement = new(Mirror), 1, nil, nil

@@ -10,6 +10,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/budget"
+	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -46,6 +47,8 @@ type Config struct {
 	// Restored is true if the stores of this server come from a backup. Group is then the group of its first store.
 	// See restored.go.
 	Restored bool
+	// FirstEntries are stored in the metadata if this server creates a cluster that begins without data.
+	FirstEntries []metadata.Op
 	// Mirror is true if a cluster that this server creates is to be a mirror of another cluster. See mirror.go.
 	Mirror bool
 

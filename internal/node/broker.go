@@ -179,6 +179,9 @@ func (n *node) startBroker(ctx context.Context, name string, cfg *broker.Config,
 		InFile:     n.cfg.InFile,
 		Original:   n.originalSettings(own),
 
+		Alone:            n.cfg.Alone,
+		MayGetNamespaces: !cfg.Replication.Controller && n.cfg.mayGetNamespaces(),
+
 		ScrubParts:  []scrub.Part{n.scrubPart()},
 		Metrics:     metrics.ForBroker(n.registry, cfg.Identity.Cluster, cfg.Identity.Name),
 		ClockOffset: n.clock.Offset,

@@ -62,6 +62,8 @@ type Config struct {
 	Pinned []string
 	// InFile are the keys of the broker's settings in its configuration file.
 	InFile []string
+	// Alone is true if the broker has no controllers, and registers only with the name server of this process.
+	Alone bool
 	// LoadFurther loads the settings again, for the Broker of a further group, which has some own settings. Needed with Cluster or
 	// ControllerDir.
 	LoadFurther func(own []config.KV) (Config, error)

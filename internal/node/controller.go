@@ -75,6 +75,7 @@ func (n *node) newController() (*controller.Controller, error) {
 			cfg.Stored = append(cfg.Stored, cfg.Group)
 		}
 		cfg.Brought = n.cfg.broughtStores()
+		cfg.FirstEntries = n.cfg.firstEntries()
 		cfg.Replicas, cfg.PlacedGroups, cfg.Report = c.Replicas, c.Groups, n.serverReport(protocol.AnyGroup)
 		if c.Named {
 			cfg.Report.Group = b.Identity.Name

@@ -213,12 +213,7 @@ func (c *cluster) fetchNamespaces(ctx context.Context, _ struct{}) (bool, error)
 // brokers report that setting to the name servers. The request needs no access rights. An empty clusterName stands for
 // all clusters.
 func (c *cluster) namespacesAtNameServer(ctx context.Context, clusterName string) (bool, error) {
-	// The question is sent as an extra field of a route query.
-	req := &remoting.Command{Code: protocol.GetRouteInfoByTopic}
-	req.Fields.Add("topic", protocol.TopicDefault)
-	req.Fields.Add(namespace.QueryField, "true")
-	req.Fields.Add(namespace.ClusterField, clusterName)
-	resp, err := c.nameServers().Call(ctx, req)
+	resp, err := c.nameServers().Call(ctx, namespace.Query(clusterName))
 	if err != nil {
 		return false, err
 	}

@@ -190,6 +190,7 @@ func testMastersReportAndControllersImport(t *testing.T) {
 	c.admin("topic create deleted")
 	c.admin("topic delete deleted --yes")
 	want := `settings:
+  enableNamespaces: true
   fileReservedTime: 720
 topics:
   - name: orders
@@ -258,6 +259,7 @@ func testGrowingServerSharesItsDefinitions(t *testing.T) {
 	c.servers = append(c.servers, second)
 	c.awaitSharing(c.servers, brokerName)
 	testrun.Eventually(t, "the new server has the setting", func() bool { return second.setting("fileReservedTime") == "720" })
+	file = strings.Replace(file, "settings:\n", "settings:\n  enableNamespaces: true\n", 1) // as in every new installation
 	testrun.Eventually(t, "the export is the file", func() bool { return run(t, "", "cluster", "export", "-n", second.nameServer).out == file })
 	w := dial(t, second.nameServer)
 	testrun.Eventually(t, "the new server has the key-value setting", func() bool {
@@ -359,12 +361,12 @@ func testApplyManyDefinitions(t *testing.T) {
 		fmt.Fprintf(&topics, "  - name: topic-%05d\n    queues: 4\n", i)
 		fmt.Fprintf(&groups, "  - name: group-%05d\n    retryMax: 5\n", i)
 	}
-	file := "settings: {}\ntopics:\n" + topics.String() + "groups:\n" + groups.String()
+	file := "settings:\n  enableNamespaces: true\ntopics:\n" + topics.String() + "groups:\n" + groups.String()
 	apply := func(text string) runResult {
 		return run(t, text, "cluster", "apply", "-", "-n", c.clients().nameServer)
 	}
 	bad := strings.Replace(file, "topic-00001\n", "topic-00001\n    attributes: {reserve.time: long}\n", 1)
-	if r := apply(bad); r.code != 1 || !strings.Contains(r.err, "line 5: topic topic-00001: attribute reserve.time: value is not a number") || strings.Contains(c.admin("cluster export"), "name") {
+	if r := apply(bad); r.code != 1 || !strings.Contains(r.err, "line 6: topic topic-00001: attribute reserve.time: value is not a number") || strings.Contains(c.admin("cluster export"), "name:") {
 		t.Fatalf("a file that the brokers refuse: %+v", r)
 	}
 	for _, want := range []string{fmt.Sprintf("%d changes, 0 unchanged\n", 2*n), fmt.Sprintf("0 changes, %d unchanged\n", 2*n)} {

@@ -23,6 +23,15 @@ const QueryField = "goddardNamespaces"
 // ClusterField limits a request with QueryField to the brokers of one cluster.
 const ClusterField = "goddardNamespacesOf"
 
+// Query returns the request with QueryField for a cluster. The name "" stands for all clusters.
+func Query(cluster string) *remoting.Command {
+	req := &remoting.Command{Code: protocol.GetRouteInfoByTopic}
+	req.Fields.Add("topic", protocol.TopicDefault)
+	req.Fields.Add(QueryField, "true")
+	req.Fields.Add(ClusterField, cluster)
+	return req
+}
+
 // Mode says whether a server translates names.
 type Mode uint8
 

@@ -144,6 +144,7 @@ func (f *serverFlags) loadServer(
 	if err := f.completeNode(s, flags, r, environ); err != nil {
 		return err
 	}
+	s.node.Alone = s.node.Broker != nil && s.node.NameServer != nil && s.standsAlone()
 	s.warnOfCombinations(r)
 	return f.dev.complete(s)
 }

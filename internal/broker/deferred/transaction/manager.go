@@ -50,7 +50,8 @@ type Config struct {
 	Producers func(group string) []group.Peer // open connections of the members of a producer group
 	// MayCheck reports whether a producer may be asked about the transactions of a topic. nil: all may.
 	MayCheck func(producer group.Peer, topic string) bool
-	// Confirmed reports whether a producer has joined with a heartbeat. If it is nil, all have.
+	// Confirmed reports whether a producer has joined with a heartbeat, or needs none because no topic is in a namespace.
+	// If it is nil, all producers count as confirmed.
 	Confirmed func(producer group.Peer) bool
 	// Namespaces reports whether the cluster keeps namespaces apart. If it is nil, the cluster does not.
 	Namespaces func() bool

@@ -41,7 +41,7 @@ type Deps[T any] struct {
 	Reopened bool
 	// Decides is set for a master without controllers. Its removed settings return to their defaults at once.
 	Decides bool
-	// Seed has values to inherit if none are saved: those that the source of a mirror had when its group was found.
+	// Seed has values to inherit if none are saved, such as those that the source of a mirror had when its group was found.
 	Seed map[string]string
 
 	// The following functions are not called by Open.

@@ -141,6 +141,18 @@ func (l *Limiter) usages(only string) map[string]usage {
 	return all
 }
 
+// InUse reports whether a topic of this broker or of its cluster is in a namespace.
+func (l *Limiter) InUse() (found bool) {
+	l.Topics.Each(func(name string, _ *topic.Config) bool {
+		found = namespace.OfName(name) != ""
+		return !found
+	})
+	if found || !l.shared() {
+		return found
+	}
+	return slices.ContainsFunc(l.Store.List(metadata.Topics), func(e metadata.Entry) bool { return namespace.OfName(e.Key) != "" })
+}
+
 // List describes one namespace, or for "" all that have topics or limits, sorted by name.
 func (l *Limiter) List(only string) protocol.NamespaceList {
 	all := l.usages(only)
