@@ -147,6 +147,9 @@ func (j *joiner) askAll(
 		case isCode(fault, protocol.ControllerInvalidReplicas):
 			refusal, _ := errors.AsType[*protocol.Error](fault)
 			return nil, nil, foreignDirectory(addr, refusal.Remark)
+		case errors.Is(fault, protocol.ErrNeedsAuth):
+			return nil, nil, fmt.Errorf("cannot join %s: %w: start with --auth, or with --auth=off to serve everybody",
+				addr, protocol.ErrNeedsAuth)
 		case fault != nil:
 			missing, err = append(missing, addr), fault
 		case h.Joined:
@@ -194,6 +197,8 @@ func (j *joiner) ask(ctx context.Context, addr string) (h protocol.ControllerJoi
 			ToAddr:     addr,
 			Groups:     strings.Join(j.cfg.Stored, ";"),
 			Format:     dataformat.Current,
+
+			AccessUndecided: j.cfg.AccessUndecided,
 		})})
 	if err != nil {
 		return h, err

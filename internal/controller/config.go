@@ -65,6 +65,9 @@ type Config struct {
 	Key *clusterkey.Key
 	// Gate checks the access rights of callers. The controller sets its field Key.
 	Gate router.Gate
+	// AccessUndecided is true if this server has neither access control nor --auth=off. It then cannot join servers
+	// that enforce access control.
+	AccessUndecided bool
 	// Memory is the memory budget that all roles of the process share. If it is nil, the controller has its own.
 	Memory *budget.Budget
 

@@ -70,6 +70,9 @@ func (a *admissions) joinRequest(x *remoting.Exchange) (*remoting.Command, error
 		}
 		return &remoting.Command{Header: header.Of(h)}, nil
 	}
+	if err := q.CheckAccess(a.cfg.Gate.Guard.Mode()); err != nil {
+		return nil, err
+	}
 	if q.NodeID <= 0 {
 		return nil, protocol.Errorf(protocol.ControllerInvalidRequest, "node id %d is invalid", q.NodeID)
 	}

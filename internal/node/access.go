@@ -4,13 +4,10 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
-	"net/netip"
-	"slices"
 	"strings"
 	"time"
 
@@ -37,6 +34,8 @@ type AccessConfig struct {
 	FirstKey func(user, secret string)
 	// FirstKeyFile replaces the call of FirstKey: the key is read from this file, or written to it if it does not exist.
 	FirstKeyFile string
+	// GeneratedKeyFile, if set, is the file in the data directory to which a key for FirstKey is written.
+	GeneratedKeyFile string
 }
 
 // plainInterval is the time between two reads of the files of ACL 1.
@@ -246,38 +245,4 @@ func (n *node) waitShared(ctx context.Context, inCluster bool) bool {
 		}
 	}
 	return ctx.Err() == nil
-}
-
-// AccessNotices returns what an operator should know about the protection of a process: Notices, and ports that are open to the network.
-func (c *Config) AccessNotices() []string {
-	notices := slices.Clone(c.Notices)
-	var hosts []string
-	if s := c.NameServer; s != nil {
-		hosts = append(hosts, s.Listen.Bind)
-	}
-	if b := c.Broker; b != nil {
-		hosts = append(hosts, b.Identity.Bind)
-	}
-	if p := c.Proxy; p != nil {
-		host, _, _ := net.SplitHostPort(p.Listen)
-		hosts = append(hosts, host)
-	}
-	if cluster := c.Cluster; cluster != nil && cluster.Listen != "" {
-		host, _, _ := net.SplitHostPort(cluster.Listen)
-		hosts = append(hosts, host)
-	}
-	switch a, b, open := c.Access, c.Broker, slices.ContainsFunc(hosts, beyondLoopback); {
-	case a == nil && open:
-		notices = append(notices, "access control is off, and ports are open to the network: whoever reaches them can read and delete everything; --auth turns it on")
-	case a != nil && a.Guard.LogOnly:
-		notices = append(notices, "access control is in log-only mode: everybody is served, and 'goddard acl refusals' lists who would be refused")
-	case a != nil && b != nil && (c.ClusterKey.File == "" || c.ClusterKey.Optional) && !c.closesReplication() && beyondLoopback(cmp.Or(b.Identity.HABind, b.Identity.Bind)):
-		notices = append(notices, "the replication port is open to the network: whoever reaches it can copy all messages; --cluster-key-file protects it")
-	}
-	return notices
-}
-
-func beyondLoopback(host string) bool {
-	ip, err := netip.ParseAddr(host)
-	return host != "localhost" && (err != nil || !ip.Unmap().IsLoopback())
 }

@@ -69,6 +69,8 @@ type Config struct {
 	LoadFurther func(own []config.KV) (Config, error)
 
 	Access *AccessConfig // nil: access control is off
+	// AccessDeclined is true if the operator has chosen --auth=off.
+	AccessDeclined bool
 	// AllowLocalAdmin is true if mqadmin on this machine may manage users while access control is off.
 	AllowLocalAdmin bool
 	// Notices name protections that the settings ask for and that are not enforced, see AccessNotices.

@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/netip"
 	"slices"
 	"strings"
 
@@ -50,6 +49,7 @@ func (n *node) newController() (*controller.Controller, error) {
 	n.joinOnlyItself()
 	c := n.cfg.Cluster
 	cfg := controller.Config{FS: n.protect(n.cfg.Env.PrivateFS(), c.Dir), Dir: c.Dir, Join: c.Join, Key: n.key, Gate: n.gate(), Memory: n.cfg.Memory, Logger: n.log, Changed: n.clusterChanged, Group: defaultGroup, Cluster: broker.DefaultConfig().Identity.Cluster}
+	cfg.AccessUndecided = n.cfg.Access == nil && !n.cfg.AccessDeclined
 	cfg.Stopping = n.health.stopping.Load
 	host, port := "", int32(0)
 	if s := n.cfg.NameServer; c.Listen == "" {
@@ -135,21 +135,7 @@ func (n *node) startController(ctx context.Context) error {
 
 // warnWithoutKey logs a warning if other machines can join the cluster without a key.
 func (n *node) warnWithoutKey() {
-	var hosts []string
-	if c := n.cfg.NameServer; c != nil {
-		hosts = append(hosts, c.Listen.Bind)
-	} else {
-		host, _, _ := net.SplitHostPort(n.cfg.Cluster.Listen)
-		hosts = append(hosts, host)
-	}
-	if c := n.cfg.Broker; c != nil {
-		hosts = append(hosts, c.Identity.Bind)
-	}
-	open := slices.ContainsFunc(hosts, func(host string) bool {
-		ip, err := netip.ParseAddr(host)
-		return host != "localhost" && (err != nil || !ip.Unmap().IsLoopback())
-	})
-	if !n.key.Shared() && open {
+	if _, open := n.cfg.NetworkHost(); open && !n.key.Shared() {
 		n.log.Warn("everybody who reaches the ports of this cluster can join it, and copy or delete all messages: start all servers with a --cluster-key-file")
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/findings"
 	"github.com/goddard-mq/goddard/internal/node/judge"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // JudgeInterval is the usual value of Config.JudgeEvery.
@@ -38,6 +39,9 @@ func (n *node) isJudge() bool {
 func (n *node) reportFindings(q findings.Query) findings.Report {
 	r := n.judge.Report(q)
 	r.CertificateEnd = n.tls.FirstExpiry()
+	if _, reachable := n.cfg.NetworkHost(); reachable && n.users.Guard().Mode() != protocol.AccessOn {
+		r.Open, r.OpenByChoice = true, n.cfg.AccessDeclined
+	}
 	if brokers := n.local.all(); len(brokers) > 0 {
 		if err := brokers[0].Config().Store.CheckDiskSize(n.cfg.Env.FS(), len(brokers)); err != nil {
 			r.SmallDisk = err.Error()

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path/filepath"
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
@@ -38,7 +39,7 @@ func ReadFirstKey(path string) (string, error) {
 func (n *node) createFirst(ctx context.Context) error {
 	path := n.cfg.Access.FirstKeyFile
 	if path == "" {
-		secret, err := n.users.CreateFirst(ctx, auth.NewSecret())
+		secret, err := n.generateFirst(ctx)
 		if secret != "" {
 			n.cfg.Access.FirstKey(auth.FirstUser, secret)
 		}
@@ -51,7 +52,7 @@ func (n *node) createFirst(ctx context.Context) error {
 	if secret != "" {
 		secret, err = n.users.CreateFirst(ctx, secret)
 	} else {
-		secret, err = n.generateFirstKey(ctx, path)
+		secret, err = n.generateFirstKey(ctx, vfs.Private, path)
 	}
 	if err == nil && secret != "" {
 		n.log.Info("the first administrator was created", "user", auth.FirstUser, "key_file", path)
@@ -59,25 +60,41 @@ func (n *node) createFirst(ctx context.Context) error {
 	return err
 }
 
+// generateFirst creates the first administrator with a new key. It returns that key, or "" if there is an administrator.
+func (n *node) generateFirst(ctx context.Context) (string, error) {
+	path := n.cfg.Access.GeneratedKeyFile
+	if path == "" {
+		return n.users.CreateFirst(ctx, auth.NewSecret())
+	}
+	if err := vfs.CreateDir(n.cfg.Env.FS(), filepath.Dir(path)); err != nil {
+		return "", err
+	}
+	return n.generateFirstKey(ctx, n.cfg.Env.PrivateFS(), path)
+}
+
 // generateFirstKey writes the key to PATH.pending before the user gets it, so that neither a crash nor a read-only directory loses it. The
 // file is renamed if the key is in force. It is removed if another server was first; the result is "" then.
-func (n *node) generateFirstKey(ctx context.Context, path string) (string, error) {
+func (n *node) generateFirstKey(ctx context.Context, fsys vfs.FS, path string) (string, error) {
 	pending := path + ".pending"
-	secret, err := ReadFirstKey(pending)
-	if err != nil || secret == "" && n.users.HasAdministrator() {
+	text, err := vfs.ReadFile(fsys, pending)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", err
+	}
+	secret := strings.TrimSpace(string(text))
+	if secret == "" && n.users.HasAdministrator() {
+		return "", nil
 	}
 	if secret == "" {
 		secret = auth.NewSecret()
-		if err := vfs.ReplaceFile(vfs.Private, pending, []byte(secret+"\n")); err != nil {
-			return "", fmt.Errorf("--first-key-file: %w", err)
+		if err := vfs.ReplaceFile(fsys, pending, []byte(secret+"\n")); err != nil {
+			return "", fmt.Errorf("save its secret key: %w; --first-key-file names another file", err)
 		}
 	}
 	if _, err := n.users.CreateFirst(ctx, secret); err != nil {
 		return "", err
 	}
 	if u, _ := n.users.Find(auth.FirstUser); u.Secret() != secret {
-		return "", vfs.Private.Remove(pending)
+		return "", fsys.Remove(pending)
 	}
-	return secret, vfs.Private.Rename(pending, path)
+	return secret, fsys.Rename(pending, path)
 }

@@ -114,6 +114,9 @@ func (n *node) joinRequest(x *remoting.Exchange) (*remoting.Command, error) {
 		n.stray.CalledBy(q.Addr)
 		return &remoting.Command{Header: header.Of(&protocol.ControllerJoinResponse{NodeID: n.ownID, Joined: true})}, nil
 	}
+	if err := q.CheckAccess(n.users.Guard().Mode()); err != nil {
+		return nil, err
+	}
 	if refusal := n.stray.Refusal(); refusal != nil {
 		return nil, refusal // The other server is looking for the existing cluster.
 	}

@@ -17,7 +17,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -26,6 +25,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	_ "github.com/goddard-mq/goddard/internal/testcluster/testrun" // for the level of the disk
 )
 
@@ -77,7 +78,6 @@ func startServer(t testing.TB, prepare func(data string), args ...string) *serve
 		}
 	})
 	s := &server{process: cmd.Process}
-	password := regexp.MustCompile(`password (\S+)`)
 	for lines := bufio.NewScanner(out); lines.Scan(); {
 		name, value, _ := strings.Cut(strings.TrimSpace(lines.Text()), "  ")
 		switch value = strings.TrimSpace(value); name {
@@ -86,7 +86,7 @@ func startServer(t testing.TB, prepare func(data string), args ...string) *serve
 		case "console":
 			s.url = value
 		case "console login":
-			s.password = password.FindStringSubmatch(value)[1]
+			s.password = testrun.FirstPassword(vfs.OS, value)
 		case "data":
 			go func() { _, _ = io.Copy(io.Discard, out) }()
 			if s.url == "" || s.password == "" {

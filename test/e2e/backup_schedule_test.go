@@ -93,7 +93,7 @@ func TestSingleServerBacksUpItsSecretKeys(t *testing.T) {
 	if info, err := os.Stat(first); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("file of the first key: %v, %v", info, err)
 	}
-	if out, _ := runAs(t, "", "", "", "doctor", "--data", s.data, "--http-listen", "", "--nameserver-listen", s.nameServer); !strings.Contains(out, "users, but access control is off") {
+	if out, _ := runAs(t, "", "", "", "doctor", "--data", s.data, "--http-listen", "", "--nameserver-listen", s.nameServer); !strings.Contains(out, "access control stays on") {
 		t.Errorf("doctor without --auth: %s", out)
 	}
 }

@@ -10,10 +10,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 )
 
@@ -38,12 +38,10 @@ func startWithAuth(t *testing.T, data, mode string) *server {
 	return s
 }
 
-// firstSecret returns the secret key that a server has printed for its first administrator.
+// firstSecret returns the secret key that a server has generated for its first administrator.
 func (s *server) firstSecret() (secret string) {
-	testrun.Eventually(s.t, "the server prints the key of its first administrator", func() bool {
-		if m := regexp.MustCompile(`GODDARD_SECRET_KEY=(\S+)`).FindStringSubmatch(s.log.String()); m != nil {
-			secret = m[1]
-		}
+	testrun.Eventually(s.t, "the server announces the key of its first administrator", func() bool {
+		secret = testrun.FirstKey(vfs.OS, s.log.String())
 		return secret != ""
 	})
 	return secret

@@ -90,7 +90,7 @@ func testConsoleBehindABalancer(t *testing.T) {
 	time.Sleep(2 * time.Second)
 
 	b := newBalancedBrowser(t, c.servers)
-	login := "name=admin&password=" + firstPassword.FindStringSubmatch(c.servers[0].log.String())[1]
+	login := "name=admin&password=" + c.servers[0].firstPassword()
 	b.expect("POST /login", login, 200, "Log out")
 	b.expectEverywhere("GET /api/v1/account", "", 200, `"admin"`)
 

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
@@ -100,18 +101,18 @@ func testClusterRemove(t *testing.T) {
 	}
 }
 
-// firstPassword matches the password of the console in the output of the first start.
-var firstPassword = regexp.MustCompile(`console login +user admin, password (\S+)`)
+// firstPassword returns the password of the console that the first start has generated, or "".
+func (s *server) firstPassword() string { return testrun.FirstPassword(vfs.OS, s.log.String()) }
 
 // console returns the response of the console of a server to a request of its API.
 func (s *server) console(path string) string {
 	s.t.Helper()
-	addr, password := httpAddress.FindStringSubmatch(s.log.String()), firstPassword.FindStringSubmatch(s.log.String())
-	if addr == nil || password == nil {
+	addr, password := httpAddress.FindStringSubmatch(s.log.String()), s.firstPassword()
+	if addr == nil || password == "" {
 		s.t.Fatal("the server did not print the address and the password of its console")
 	}
 	req, _ := http.NewRequest("GET", "http://"+addr[1]+"/api/v1"+path, nil)
-	req.SetBasicAuth("admin", password[1])
+	req.SetBasicAuth("admin", password)
 	resp, err := httpClient(s.t).Do(req)
 	if err != nil {
 		s.t.Fatal(err)

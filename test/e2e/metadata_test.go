@@ -278,12 +278,12 @@ func (c *cluster) sendToConsole(s *server, method, path, input string) (status i
 	c.t.Helper()
 	addrs := httpAddress.FindAllStringSubmatch(s.log.String(), -1) // of each start
 	for _, printed := range append([]*server{s}, c.servers...) {
-		password := firstPassword.FindStringSubmatch(printed.log.String())
-		if password == nil {
+		password := printed.firstPassword()
+		if password == "" {
 			continue
 		}
 		req, _ := http.NewRequest(method, "http://"+addrs[len(addrs)-1][1]+"/api/v1"+path, strings.NewReader(input))
-		req.SetBasicAuth("admin", password[1])
+		req.SetBasicAuth("admin", password)
 		req.Header.Set("Content-Type", "application/json")
 		resp, err := httpClient(s.t).Do(req)
 		if err != nil {

@@ -92,6 +92,9 @@ type Report struct {
 	CertificateEnd time.Time `json:"certificateEnd,omitzero"`
 	// SmallDisk says why the disk is too small for the brokers of the server, and what fits. It is empty otherwise.
 	SmallDisk string `json:"smallDisk,omitempty"`
+	// Open is true if the server serves everybody in the network, and OpenByChoice if it has --auth=off for that.
+	Open         bool `json:"open,omitempty"`
+	OpenByChoice bool `json:"openByChoice,omitempty"`
 }
 
 const (

@@ -43,6 +43,7 @@ const (
 	MirrorBehind   Kind = "mirror_behind"
 	Certificate    Kind = "certificate_expires"
 	Unprotected    Kind = "unprotected"
+	OpenToNetwork  Kind = "open_to_network"
 	UpgradeOpen    Kind = "upgrade_unfinished"
 	Undecided      Kind = "undecided_transactions"
 	Unasked        Kind = "unasked_transactions"
@@ -58,7 +59,7 @@ func Kinds() []Kind {
 		NotChecked, NoMajority, NoLeader, NoMaster, ServerDown, ServerImpaired, NameClash, ReplicaBehind, Incomplete,
 		SendsRefused, SendsFailed, TopicRefused, DiskFull, DiskTooSmall, TierLate, BackupLate, MirrorStopped, MirrorConflict,
 		MirrorBehind, Certificate, Unprotected, UpgradeOpen, Undecided, NoMembers, NoProgress, DeadLetters, GroupStopped,
-		Unregistered, Unasked, MessagesLost, Unconfirmed,
+		OpenToNetwork, Unregistered, Unasked, MessagesLost, Unconfirmed,
 	}
 	for _, fault := range protocol.FaultKinds {
 		kinds = append(kinds, Kind(fault))

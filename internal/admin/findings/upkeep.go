@@ -19,7 +19,7 @@ const (
 	certificateWarning = 2 * 24 * time.Hour
 )
 
-// upkeep adds late backups, certificates that expire, unequal access control, and an unfinished upgrade.
+// upkeep adds late backups, certificates that expire, missing or unequal access control, and an unfinished upgrade.
 func (j *judgement) upkeep() {
 	for _, b := range j.Backups {
 		if b.Late {
@@ -38,6 +38,7 @@ func (j *judgement) upkeep() {
 			f.Severity = Warning
 		}
 	}
+	j.openServers()
 	if open := accessadmin.Unprotected(j.Nodes); len(open) > 0 {
 		cause := j.Say("Access control is not enforced at %s, unlike at the other brokers. Start these servers with --auth.", strings.Join(open, ", "))
 		j.add(Unprotected, Warning, OfCluster, j.clusterName(), describeCluster, cause).grace = deploymentGrace
@@ -50,6 +51,25 @@ func (j *judgement) upkeep() {
 		j.add(UpgradeOpen, Notice, OfCluster, j.clusterName(), "cluster upgrade finish",
 			j.Say("The upgrade is not finished: the previous version can run again, and features of data format %d wait. When all servers run the new version, run 'goddard cluster upgrade finish'.",
 				int(j.Nodes[i].Number(protocol.FormatKey))))
+	}
+}
+
+// openServers adds one finding for the servers that serve everybody in the network.
+func (j *judgement) openServers() {
+	var unchosen []string
+	for _, r := range j.Reports {
+		if r.Open && !r.OpenByChoice {
+			unchosen = append(unchosen, r.Addr)
+		}
+	}
+	slices.Sort(unchosen)
+	if len(unchosen) > 0 {
+		j.add(OpenToNetwork, Warning, OfCluster, j.clusterName(), "doctor",
+			j.Say("Whoever reaches %s can read and delete everything. Start with --auth, or with --auth=off if you trust the network.",
+				strings.Join(unchosen, ", ")))
+	} else if slices.ContainsFunc(j.Reports, func(r Report) bool { return r.Open }) {
+		j.add(OpenToNetwork, Notice, OfCluster, j.clusterName(), "doctor",
+			j.Say("With --auth=off, whoever reaches the servers can read and delete everything."))
 	}
 }
 

@@ -25,15 +25,13 @@ type banner struct {
 	boot  []string // see bootLines
 }
 
-const (
-	LoginLine            = "console login"
-	loginWithoutPassword = "'goddard console password' sets the password of the user admin"
-)
+// LoginLine is the name of the line with the first password of the console.
+const LoginLine = "console login"
 
 // line is one line of the banner. In log records, the spaces in its name become underscores.
 type line struct{ name, value string }
 
-func newBanner(s *settings, a node.Addresses, b buildinfo.Build, took time.Duration) *banner {
+func newBanner(s *settings, a node.Addresses, login string, b buildinfo.Build, took time.Duration) *banner {
 	out := &banner{build: b, took: took}
 	if s.bootLines {
 		out.boot = bootLines(&s.node, a)
@@ -61,11 +59,7 @@ func newBanner(s *settings, a node.Addresses, b buildinfo.Build, took time.Durat
 	add("http", a.HTTP)
 	if s.node.Console != nil && a.HTTP != "" {
 		add("console", map[bool]string{false: "http://", true: "https://"}[a.HTTPS]+a.HTTP)
-		if c := s.node.Access; a.ConsolePassword != "" && c != nil && c.FirstKeyFile != "" { // the output is a log, and the console manages keys
-			add(LoginLine, loginWithoutPassword)
-		} else if a.ConsolePassword != "" {
-			add(LoginLine, "user admin, password "+a.ConsolePassword+" (shown only now; 'goddard console password' sets a new one)")
-		}
+		add(LoginLine, login)
 	}
 	if s.extras.tls != (tlsconfig.Settings{}) {
 		add("tls", a.TLS)
@@ -158,13 +152,10 @@ func (b *banner) print(w io.Writer) {
 	_, _ = io.WriteString(w, text.String())
 }
 
-// log writes the banner as one log record, for servers that log JSON. The record has no password, because others can read logs.
+// log writes the banner as one log record, for servers that log JSON.
 func (b *banner) log(logger *slog.Logger) {
 	attrs := []any{"version", b.build.Version, "revision", b.build.Revision, "took", b.took}
 	for _, l := range b.lines {
-		if l.name == LoginLine {
-			l.value = loginWithoutPassword
-		}
 		attrs = append(attrs, strings.ReplaceAll(l.name, " ", "_"), l.value)
 	}
 	if len(b.boot) > 0 {

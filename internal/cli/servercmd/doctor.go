@@ -4,6 +4,7 @@
 package servercmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -41,7 +42,7 @@ nothing is changed. The exit code is 1 if there is a failure. For a running clus
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			f.env = command.EnvOf(cmd.Context())
-			findings := f.diagnose(cmd, diagnosed[role.Value])
+			findings := f.diagnose(cmd, role.Value)
 			failures := 0
 			list := render.Table{Head: []string{"CHECK", "RESULT", "DETAILS"}}
 			for _, x := range findings {
@@ -88,8 +89,9 @@ nothing is changed. The exit code is 1 if there is a failure. For a running clus
 }
 
 // diagnose loads the settings like a server and checks them.
-func (f *serverFlags) diagnose(cmd *cobra.Command, r roles) []doctor.Finding {
+func (f *serverFlags) diagnose(cmd *cobra.Command, role string) []doctor.Finding {
 	const check = "configuration"
+	r := diagnosed[role]
 	s, err := f.load(cmd.Flags(), r, os.Environ())
 	if err != nil {
 		var findings []doctor.Finding
@@ -103,8 +105,8 @@ func (f *serverFlags) diagnose(cmd *cobra.Command, r roles) []doctor.Finding {
 		findings = append(findings, doctor.Finding{Check: check, Severity: doctor.Failure, Text: text,
 			Remedy: "remove the setting, or start with --ignore-setting KEY, without this protection"})
 	}
-	if s.accessFault != nil {
-		findings = append(findings, doctor.Finding{Check: check, Severity: doctor.Failure, Text: s.accessFault.Error()})
+	if err := cmp.Or(s.accessFault, f.checkChoice(s, cmd, role)); err != nil {
+		findings = append(findings, doctor.Finding{Check: check, Severity: doctor.Failure, Text: err.Error()})
 	}
 	if err := f.checkVariables(s, r, os.Environ()); err != nil {
 		findings = append(findings, doctor.Finding{Check: check, Severity: doctor.Failure, Text: err.Error()})

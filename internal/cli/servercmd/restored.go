@@ -4,7 +4,6 @@
 package servercmd
 
 import (
-	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -35,20 +34,6 @@ func restoredLayer(s *settings) (config.Layer, error) {
 	layer, err := config.ParseFile(filepath.Join(s.data, backup.SettingsFile), text)
 	layer.Source, layer.Only = config.FromDefault, s.node.Broker
 	return layer, err
-}
-
-// checkRestoredAccess keeps the restored copy of a secured cluster from serving everybody by mistake. It is called if --auth is not given.
-func (s *settings) checkRestoredAccess() {
-	if s.node.Access != nil || s.node.Broker == nil {
-		return
-	}
-	const remedy = "start with --auth, or with --auth=off to serve everybody"
-	switch backup.RestoredAccess(s.data) {
-	case backup.AccessOn:
-		s.accessFault = cmp.Or(s.accessFault, fmt.Errorf("%s was restored from a cluster with access control: %s", s.data, remedy))
-	case backup.AccessUnknown:
-		s.warnings = append(s.warnings, s.data+" was restored from a backup with users, and access control is off: "+remedy)
-	}
 }
 
 func isRestored(data string) bool {

@@ -4,6 +4,7 @@
 package servercmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,10 +50,8 @@ func newRunCommand(cmd *cobra.Command, r roles) *cobra.Command {
 		if len(unsupported) > 0 {
 			return unsupportedError(unsupported)
 		}
-		if !cmd.Flags().Changed("auth") {
-			s.checkRestoredAccess()
-		}
-		if err := errors.Join(s.accessFault, f.checkVariables(s, r, os.Environ()), s.checkReach(), f.loadDefinitions(s)); err != nil {
+		accessFault := cmp.Or(s.accessFault, f.checkChoice(s, cmd, cmd.Name()))
+		if err := errors.Join(accessFault, f.checkVariables(s, r, os.Environ()), s.checkReach(), f.loadDefinitions(s)); err != nil {
 			return err
 		}
 		if err := f.checkJavaStore(s, cmd.Flags()); err != nil {
@@ -106,10 +105,11 @@ func (f *serverFlags) run(ctx context.Context, s *settings, r *reloader, out, er
 		ip, err := netip.ParseAddr(c.Identity.Bind)
 		s.findsAddress = c.Identity.IP == "" && c.Identity.MappedHost == "" && err == nil && ip.IsUnspecified()
 	}
-	if s.firstKey { // also with a JSON log: others can read logs
-		s.node.Access.FirstKey = func(user, secret string) { _, _ = io.WriteString(out, firstKeyText(user, secret)) }
+	if s.firstKey {
+		s.announceFirstKey(out)
 	}
 	s.node.Started = func(a node.Addresses) {
+		f.rememberAccess(s, logger)
 		if command.OwnsProcess(ctx) {
 			// Return the memory that only the start has needed. An idle server would keep that memory for minutes.
 			go debug.FreeOSMemory()
@@ -117,7 +117,7 @@ func (f *serverFlags) run(ctx context.Context, s *settings, r *reloader, out, er
 		if err := notifySystemd("READY=1"); err != nil {
 			logger.Warn("systemd may stop this server, because it does not know that it has started", "err", err)
 		}
-		banner := newBanner(s, a, b, time.Since(began))
+		banner := newBanner(s, a, f.consoleLogin(s, a.ConsolePassword, out, logger), b, time.Since(began))
 		if f.logFormat == "json" {
 			banner.log(logger)
 			return

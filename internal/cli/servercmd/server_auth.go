@@ -21,7 +21,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 )
 
-// authMode is the value of --auth.
+// authMode is the value of --auth. It is "" if the flag is missing or empty, which is no choice.
 type authMode string
 
 const (
@@ -30,7 +30,10 @@ const (
 	authLog authMode = "log"
 )
 
-func (m *authMode) String() string { return string(cmp.Or(*m, authOff)) }
+func (m *authMode) String() string { return string(*m) }
+
+// checks reports whether the flag turns access control on, if only for the log.
+func (m *authMode) checks() bool { return *m == authOn || *m == authLog }
 
 func (m *authMode) Type() string { return "MODE" }
 
@@ -38,7 +41,9 @@ func (m *authMode) Set(text string) error {
 	switch strings.ToLower(strings.TrimSpace(text)) {
 	case "on", "true", "1":
 		*m = authOn
-	case "off", "false", "0", "":
+	case "off", "false", "0":
+		*m = authOff
+	case "":
 		*m = ""
 	case "log", "log-only":
 		*m = authLog
@@ -49,12 +54,13 @@ func (m *authMode) Set(text string) error {
 }
 
 func (f *serverFlags) addAuth(flags *pflag.FlagSet, r roles) {
-	help := "access control: every request needs a user with the right to it; the first start prints the key of the user admin"
+	help := "access control: every request needs a user with the right to it; the first start creates the user admin"
 	if !r.hasData() {
 		help = "access control, with the users of the brokers; " + command.AccessKeyVariable + " and " + command.SecretKeyVariable + " hold the keys of an administrator"
 	}
 	if r != (roles{console: true}) {
-		flags.Var(&f.auth, "auth", help+". --auth=log serves everybody and logs who would be refused")
+		flags.Var(&f.auth, "auth", help+". --auth=off serves everybody, and --auth=log also logs who would be refused. "+
+			"A server that listens beyond loopback needs one of the three")
 		flags.Lookup("auth").NoOptDefVal = string(authOn)
 	}
 	if r.nameServer || r.broker || r.controller {
@@ -77,6 +83,9 @@ type accessSettings struct {
 	Inner          string `rmq:"innerClientAuthenticationCredentials"`
 }
 
+// accessSwitches are the keys of the settings that turn access control on.
+var accessSwitches = []string{"aclEnable", "enableACL", "authenticationEnabled", "authorizationEnabled"}
+
 // switches returns the settings that turn access control on.
 func (a *accessSettings) switches() (keys []string) {
 	for key, on := range map[string]bool{"aclEnable": a.Plain, "enableACL": a.PlainOfProxy, "authenticationEnabled": a.Authentication, "authorizationEnabled": a.Authorization} {
@@ -92,8 +101,7 @@ func (a *accessSettings) switches() (keys []string) {
 func accessLayer(layer config.Layer) config.Layer {
 	layer.Settings = slices.Clone(layer.Settings)
 	for i := range layer.Settings {
-		switch s := &layer.Settings[i]; s.Key {
-		case "aclEnable", "enableACL", "authenticationEnabled", "authorizationEnabled":
+		if s := &layer.Settings[i]; slices.Contains(accessSwitches, s.Key) {
 			s.Value = fmt.Sprint(config.AsksForProtection(s.KV))
 		}
 	}
@@ -103,6 +111,11 @@ func accessLayer(layer config.Layer) config.Layer {
 // prepared returns the layers without the settings of --ignore-setting.
 func (f *serverFlags) prepared(s *settings, layers []config.Layer) []config.Layer {
 	for i, layer := range layers {
+		for _, set := range layer.Settings {
+			if slices.Contains(accessSwitches, set.Key) && strings.TrimSpace(set.Value) != "" && !config.AsksForProtection(set.KV) {
+				s.declined = append(s.declined, set.Key)
+			}
+		}
 		layer = accessLayer(layer)
 		layer.Settings = slices.DeleteFunc(layer.Settings, func(set config.Setting) bool {
 			ignored := layer.Source != config.FromDefault && slices.Contains(f.ignored, set.Key)
@@ -131,7 +144,7 @@ func (f *serverFlags) checkMisplacedFlags(layer config.Layer) error {
 			if mode.Set(cmp.Or(set.Value, "on")) != nil {
 				mode = authOn
 			}
-			if mode != "" && f.auth == "" {
+			if mode.checks() && !f.auth.checks() {
 				flag = "auth"
 			}
 		case "clusterkeyfile":
@@ -150,18 +163,20 @@ func (f *serverFlags) checkMisplacedFlags(layer config.Layer) error {
 func (f *serverFlags) setAccess(s *settings, environ []string) {
 	a := &s.extras.access
 	switches := a.switches()
-	if f.auth == "" && len(switches) == 0 {
+	byFlag := f.auth.checks()
+	s.node.AccessDeclined = f.auth == authOff
+	if !byFlag && len(switches) == 0 {
 		if s.node.AllowLocalAdmin = a.Provider != "" && s.node.Broker != nil; s.node.AllowLocalAdmin {
 			s.node.Notices = append(s.node.Notices, "authenticationMetadataProvider is set, but access control is off: "+
 				"every program on this machine can change users and read their secret keys with mqadmin; authenticationEnabled=true or --auth ends that")
 		}
 		return
 	}
-	c := &node.AccessConfig{Stored: f.auth != "" || a.Authentication || a.Authorization}
-	s.node.Access, s.firstKey = c, f.auth != ""
+	c := &node.AccessConfig{Stored: byFlag || a.Authentication || a.Authorization}
+	s.node.Access, s.firstKey = c, byFlag
 	c.Guard = auth.Config{
 		LogOnly:         f.auth == authLog,
-		NoAuthorization: f.auth == "" && slices.Equal(switches, []string{"authenticationEnabled"}),
+		NoAuthorization: !byFlag && slices.Equal(switches, []string{"authenticationEnabled"}),
 		Anonymous:       command.SplitAddrs(a.Anonymous), Unchecked: command.SplitAddrs(a.Unchecked),
 	}
 	home := cmp.Or(a.Home, variable(environ, "ROCKETMQ_HOME"), f.homeOfConfig())
@@ -202,7 +217,7 @@ func (f *serverFlags) setPlainFiles(s *settings, files auth.PlainFiles) {
 	switch {
 	case !asked && !a.Migrate:
 	case acl2 && files.Missing():
-		c.Guard.NoAuthorization = f.auth == "" && !a.Authorization
+		c.Guard.NoAuthorization = !f.auth.checks() && !a.Authorization
 		s.warnings = append(s.warnings, "aclEnable and migrateAuthFromV1Enabled have no effect, because there is no "+files.Main+": the users of ACL 2 are checked")
 	case acl2 && !a.Migrate:
 		s.warnings = append(s.warnings, "aclEnable has no effect with ACL 2, as in RocketMQ: the accounts in "+files.Main+" need migrateAuthFromV1Enabled=true")
@@ -274,10 +289,4 @@ func (f *serverFlags) setProxyAccess(s *settings, environ []string) error {
 // unsupportedError returns the error for settings that ask for a protection that Goddard does not have.
 func unsupportedError(unsupported []string) error {
 	return fmt.Errorf("%s; remove the setting, or use --ignore-setting KEY to start without this protection", strings.Join(unsupported, "\n"))
-}
-
-// firstKeyText returns what a server prints when it has created the first administrator.
-func firstKeyText(user, secret string) string {
-	return fmt.Sprintf("The first administrator was created. Its secret key is shown only now; commands need it in these variables:\n"+
-		"  export %s=%s %s=%s\n", command.AccessKeyVariable, user, command.SecretKeyVariable, secret)
 }

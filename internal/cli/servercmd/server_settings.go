@@ -48,6 +48,8 @@ type settings struct {
 	// serverFlags.load stores this error here instead of returning it, because load runs both at the start and when a
 	// running server reloads its settings. Only the start must fail because of the error.
 	accessFault error
+	// declined lists the accessSwitches that the operator has set to false.
+	declined []string
 
 	// bootLines is true if the startup banner must end with the "boot success" lines that RocketMQ's servers print.
 	bootLines bool
@@ -264,7 +266,7 @@ func (f *serverFlags) completeNode(s *settings, flags *pflag.FlagSet, r roles, e
 		return err
 	}
 	s.setDrainTime()
-	f.setAccess(s, environ)
+	f.setServerAccess(s, environ)
 	return nil
 }
 

@@ -67,7 +67,6 @@ func TestAccessSettings(t *testing.T) {
 		want       string // a part of the fault or of the notices; "": there are none
 	}{
 		{"closed", "", []string{"--listen", "127.0.0.1"}, ""},
-		{"open", "", nil, "access control is off, and ports are open to the network"},
 		{"guarded", "", []string{"--auth"}, ""},
 		{"a misspelled true", "aclEnable=ture", nil, "plain_acl.yml"},
 		{"a cluster without a key", "", []string{"--auth", "--join", "192.0.2.1"}, "needs --cluster-key-file"},

@@ -92,7 +92,7 @@ func (s *Site) StartOn(m *virtual.Machine, args ...string) *Server {
 	}
 	ctx, cancel := context.WithCancel(cli.WithEnv(context.Background(), env))
 	server := &Server{Machine: m, Args: args}
-	args = slices.Concat(args[:1], []string{"--listen", m.Host, "--data", s.t.TempDir(), "--log-level", "warn"}, args[1:])
+	args = slices.Concat(args[:1], []string{"--listen", m.Host, "--auth=off", "--data", s.t.TempDir(), "--log-level", "warn"}, args[1:])
 	exited := make(chan struct{})
 	go func() {
 		defer close(exited)

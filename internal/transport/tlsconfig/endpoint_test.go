@@ -101,7 +101,9 @@ func TestClientCertificates(t *testing.T) {
 		{"optional and of another authority", "optional", "true", "", stranger, "", "unknown authority"},
 		{"expired", "require", "true", "", expired, "", "expired"},
 		{"for servers only", "require", "true", "", ca.Server(t, "s"), "", "key usage"},
-		{"not verified, as in RocketMQ", "require", "", "", stranger, "", ""},
+		{"required implies verified", "require", "", "", stranger, "", "unknown authority"},
+		{"authorities imply verified", "optional", "", "", stranger, "", "unknown authority"},
+		{"not verified by choice", "require", "false", "", stranger, "", ""},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			server := open(Settings{ClientAuth: row.need, AuthClient: row.verify, ServerTrust: ca.CertFile, UserFrom: row.from})
@@ -110,6 +112,16 @@ func TestClientCertificates(t *testing.T) {
 				t.Errorf("user %q, want %q", o.user, row.user)
 			}
 		})
+	}
+}
+
+func TestRequiredCertificatesImplyTLS(t *testing.T) {
+	t.Parallel()
+	trust := testcert.Authority(t).CertFile
+	for mode, want := range map[string]Mode{"": Enforcing, "permissive": Permissive} {
+		if got := open(Settings{Mode: mode, ClientAuth: "require", ServerTrust: trust}).Mode(); got != want {
+			t.Errorf("tls.server.mode=%s: the mode is %s, want %s", mode, got, want)
+		}
 	}
 }
 
@@ -128,6 +140,8 @@ func TestServersVerifyEachOther(t *testing.T) {
 		{"right name", Settings{AuthServer: "true", ClientTrust: ca.CertFile, ServerName: "mq.example"}, ""},
 		{"wrong name", Settings{AuthServer: "true", ClientTrust: ca.CertFile, ServerName: "other.example"}, "not other.example"},
 		{"another authority", Settings{AuthServer: "true", ClientTrust: testcert.Authority(t).CertFile}, "unknown authority"},
+		{"an authority implies verified", Settings{ClientTrust: testcert.Authority(t).CertFile}, "unknown authority"},
+		{"not verified by choice", Settings{AuthServer: "false", ClientTrust: testcert.Authority(t).CertFile}, ""},
 		{"authorities of the system", Settings{AuthServer: "true"}, "127.0.0.1"},
 		{"the same files", Settings{AuthServer: "true", ServerCert: pair.CertFile, ServerKey: pair.KeyFile}, ""},
 	} {
@@ -192,8 +206,8 @@ func TestFaultsInSettings(t *testing.T) {
 		{"expired", Settings{ServerCert: old.CertFile, ServerKey: old.KeyFile}, "", "has expired"},
 		{"generated certificate", Settings{Mode: "enforcing"}, "", "cannot verify this server"},
 		{"any certificate", Settings{ClientAuth: "optional"}, "", "whoever has signed it"},
-		{"no authorities", Settings{ClientAuth: "require", AuthClient: "true"}, "needs tls.server.trustCertPath", ""},
-		{"users of any certificate", Settings{ClientAuth: "require", UserFrom: "commonName"}, "needs verified certificates", ""},
+		{"no authorities", Settings{ClientAuth: "require"}, "needs tls.server.trustCertPath", ""},
+		{"users of any certificate", Settings{ClientAuth: "require", AuthClient: "false", UserFrom: "commonName"}, "needs verified certificates", ""},
 		{"certificates without TLS", Settings{Mode: "disabled", ClientAuth: "require"}, "needs TLS", ""},
 	} {
 		t.Run(row.name, func(t *testing.T) {

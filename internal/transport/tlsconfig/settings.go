@@ -83,25 +83,32 @@ func (s *Settings) policy() (policy, error) {
 		return allowed[max(i, 0)]
 	}
 	isSet := func(key, value string) bool { return oneOf(key, value, "false", "true") == "true" }
+	implied := func(key, value string, is bool) bool { return isSet(key, value) || (is && word(value) == "") }
 	p := policy{
 		mode:       Mode(oneOf("tls.server.mode", s.Mode, string(Permissive), string(Enforcing), string(Disabled))),
 		clientAuth: oneOf("tls.server.need.client.auth", s.ClientAuth, noCertificate, optionalCertificate, requiredCertificate),
-		authClient: isSet("tls.server.authClient", s.AuthClient),
 		userFrom:   oneOf("tls.server.userFrom", s.UserFrom, noUser, fromCommonName, fromDNSName, fromEmail),
 	}
+	// A setting that is left out must not undo the protection that another one asks for.
+	required := p.clientAuth == requiredCertificate
+	if required && word(s.Mode) == "" {
+		p.mode = Enforcing
+	}
+	hasAuthorities := p.clientAuth == optionalCertificate && s.ServerTrust != ""
+	p.authClient = implied("tls.server.authClient", s.AuthClient, required || hasAuthorities)
 	enable, use := isSet("tls.enable", s.Enable), isSet("useTLS", s.UseTLS)
 	if p.dials = enable || use || p.mode == Enforcing; p.dials {
-		p.authServer = isSet("tls.client.authServer", s.AuthServer)
+		p.authServer = implied("tls.client.authServer", s.AuthServer, s.ClientTrust != "")
 	}
 	asks := p.clientAuth != noCertificate
 	switch {
-	case p.mode == Disabled && p.clientAuth == requiredCertificate:
+	case p.mode == Disabled && required:
 		faults = append(faults, errors.New("tls.server.need.client.auth=require needs TLS, but tls.server.mode is disabled"))
 	case p.userFrom != noUser && !(asks && p.authClient):
 		faults = append(faults, errors.New("tls.server.userFrom needs verified certificates: set tls.server.authClient=true, and "+
 			"tls.server.need.client.auth to optional or require"))
 	case asks && p.authClient && s.ServerTrust == "":
-		faults = append(faults, errors.New("tls.server.authClient=true needs tls.server.trustCertPath: the authorities that sign the certificates of clients"))
+		faults = append(faults, errors.New("checking client certificates needs tls.server.trustCertPath: the authorities that sign the certificates of clients"))
 	}
 	return p, errors.Join(faults...)
 }

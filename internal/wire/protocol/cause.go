@@ -26,6 +26,7 @@ const (
 	ErrNoRight        Cause = "has no permission to access"
 	ErrNeedsAdmin     Cause = "The request needs the role admin." // no entry could have permitted it
 	ErrAccessOff      Cause = "access control is off: start the server with --auth"
+	ErrNeedsAuth      Cause = "the cluster enforces access control, and this server would not"
 	ErrConfined       Cause = "The user is confined to the namespace"
 	ErrACLException   Cause = "AclException" // only from RocketMQ with plain_acl.yml, as SYSTEM_ERROR
 )

@@ -245,6 +245,18 @@ type ControllerJoinRequest struct {
 	HasData    bool   `header:"hasData,omitempty"`    // the server has a broker with messages
 	Check      bool   `header:"check,omitempty"`      // the sender only asks for the id of the receiver, and for its cluster
 	Groups     string `header:"groups,omitempty"`     // broker groups of which the server has messages, separated by ;
+
+	// AccessUndecided is true if the server has no access control, and its operator has not chosen that.
+	AccessUndecided bool `header:"accessUndecided,omitempty"`
+}
+
+// CheckAccess returns ErrNeedsAuth if the server would open the cluster by accident. mode is that of the receiver, see
+// AccessControlKey.
+func (q *ControllerJoinRequest) CheckAccess(mode string) error {
+	if q.AccessUndecided && mode == AccessOn {
+		return Errorf(NoPermission, "%s", ErrNeedsAuth)
+	}
+	return nil
 }
 
 // ControllerJoinResponse is the header of the response to CONTROLLER_JOIN (900102).

@@ -22,7 +22,6 @@ import (
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
 	"github.com/goddard-mq/goddard/internal/cli/command"
-	"github.com/goddard-mq/goddard/internal/cli/servercmd"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -117,10 +116,6 @@ func TestUsersOfACluster(t *testing.T) {
 			t.Error("a server that has joined has created another first administrator")
 		}
 	}
-}
-
-func (g *guarded) password() string {
-	return regexp.MustCompile(`password (\S+)`).FindStringSubmatch(g.says[servercmd.LoginLine])[1]
 }
 
 // http returns the status of a request to the API: a GET, or a POST of a body.

@@ -72,8 +72,8 @@ func TestRefusalsAndChangesAreExplained(t *testing.T) {
 		t.Errorf("a warning with --auth: %s", g.stderr)
 	}
 	g.signal(t, syscall.SIGTERM)
-	open := start(t, quiet(t, "server", "--data", data, "--set", "brokerName="+sweptBroker)...)
-	testrun.Eventually(t, "a start without --auth warns", func() bool { return strings.Contains(open.stderr.String(), "there are users with keys") })
+	open := start(t, quiet(t, "server", "--auth=off", "--data", data, "--set", "brokerName="+sweptBroker)...)
+	testrun.Eventually(t, "a start with --auth=off warns", func() bool { return strings.Contains(open.stderr.String(), "there are users with keys") })
 }
 
 func TestServerWithoutAuthInACluster(t *testing.T) {
@@ -81,7 +81,11 @@ func TestServerWithoutAuthInACluster(t *testing.T) {
 	key := filepath.Join(t.TempDir(), "key")
 	writeFile(t, key, strings.Repeat("0123456789abcdef", 4))
 	first := startGuarded(t, "--auth", "--cluster-key-file", key)
-	open := start(t, quiet(t, "server", "--cluster-key-file", key, "--join", first.says["name server"])...)
+	joining := quiet(t, "server", "--cluster-key-file", key, "--join", first.says["name server"])
+	if code, _, errOut := runProgram(t, nil, joining...); code != exitFailed || !strings.Contains(errOut, "enforces access control") {
+		t.Errorf("a server joins without a choice: code %d: %s", code, errOut)
+	}
+	open := start(t, append(joining, "--auth=off")...)
 	testrun.Eventually(t, "the open server warns", func() bool { return strings.Contains(open.stderr.String(), "there are users with keys") })
 	want := "not enforced at " + open.says["broker"]
 	testrun.Eventually(t, "cluster describe names the open server", func() bool {

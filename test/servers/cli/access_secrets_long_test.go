@@ -42,7 +42,7 @@ func TestSecretKeysAfterARestartWithoutAuth(t *testing.T) {
 		{"cluster key", []string{"--cluster-key-file", key}, []string{"GODDARD_CLUSTER_KEY_FILE=" + key}, false},
 		{"local administration", []string{"--set", "authenticationMetadataProvider=x"}, nil, false},
 	} {
-		restart(row.flags...)
+		restart(append(row.flags, "--auth=off")...)
 		code, out, errOut := runProgram(t, row.environ, "backup", "create", "file://"+t.TempDir(), "--key-file", key, "-o", "json", "-n", g.says["name server"])
 		if code != 0 || strings.Contains(out, "left out") != row.leftOut || strings.Contains(errOut, "without --auth") != row.leftOut {
 			t.Errorf("%s: code %d: %s%s", row.name, code, out, errOut)

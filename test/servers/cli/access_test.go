@@ -18,6 +18,8 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/goddard-mq/goddard/internal/cli/command"
+	"github.com/goddard-mq/goddard/internal/cli/servercmd"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
@@ -38,9 +40,14 @@ var firstKeyLine = regexp.MustCompile(`export GODDARD_ACCESS_KEY=admin GODDARD_S
 func startGuarded(t *testing.T, args ...string) *guarded {
 	t.Helper()
 	g := &guarded{t: t, process: start(t, quiet(t, slices.Concat([]string{"server", "--set", "brokerName=" + sweptBroker}, args)...)...)}
-	testrun.Eventually(t, "the first key is printed", func() bool { return firstKeyLine.MatchString(g.stdout.String()) })
-	g.admin = signing.Credentials{AccessKey: "admin", SecretKey: firstKeyLine.FindStringSubmatch(g.stdout.String())[1]}
+	testrun.Eventually(t, "the first key is announced", func() bool { return firstKeyLine.MatchString(g.stdout.String()) })
+	g.admin = signing.Credentials{AccessKey: "admin", SecretKey: testrun.FirstKey(vfs.OS, g.stdout.String())}
 	return g
+}
+
+// password returns the first password of the console.
+func (g *guarded) password() string {
+	return testrun.FirstPassword(vfs.OS, g.says[servercmd.LoginLine])
 }
 
 func environOf(keys signing.Credentials) []string {

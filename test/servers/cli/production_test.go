@@ -48,8 +48,7 @@ func TestDotsAreNoUserName(t *testing.T) {
 func TestConsoleNotesAQuotaWithoutSubject(t *testing.T) {
 	t.Parallel()
 	g := startGuarded(t, "--auth")
-	_, password, _ := strings.Cut(g.says["console login"], "password ")
-	password, _, _ = strings.Cut(password, " ")
+	password := g.password()
 	for _, row := range [][3]string{{"user", "admin", "of admin was set"}, {"user", "typo", "no effect"}, {"topic", "typo", "no effect"}, {"group", "typo", "no effect"}} {
 		body := strings.NewReader(`{"kind":"` + row[0] + `","name":"` + row[1] + `","messages":1}`)
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodPut, g.says["console"]+"/api/v1/quotas", body)

@@ -93,7 +93,7 @@ func TestChangedSettingsAreKept(t *testing.T) {
 	if err := os.WriteFile(file, []byte("defaultTopicQueueNums=3\nscanNotActiveBrokerInterval=6000\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	args := quiet(t, "server", "--data", dir, "-c", file)
+	args := quiet(t, "server", "--data", dir, "-c", file, "--auth=off")
 	p := start(t, args...)
 	if a := ask(t, p.says["broker"], protocol.UpdateBrokerConfig, "defaultTopicQueueNums=5\n"); a.Code != protocol.Success {
 		t.Fatalf("broker: %d %s", a.Code, a.Remark)

@@ -14,8 +14,7 @@ import (
 func TestQuotaOfAUserAppliesOverHTTP(t *testing.T) {
 	t.Parallel()
 	g := startGuarded(t, "--auth")
-	_, password, _ := strings.Cut(g.says["console login"], "password ")
-	password, _, _ = strings.Cut(password, " ")
+	password := g.password()
 	g.do("topic create orders -q 1")
 	g.do("quota set --user admin --bytes 1 --read-bytes 1") // one message uses up hours
 	for _, request := range [][2]string{

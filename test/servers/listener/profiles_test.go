@@ -8,10 +8,10 @@ package listener_test
 import (
 	"encoding/base64"
 	"io"
-	"regexp"
 	"strings"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
 
@@ -24,11 +24,11 @@ func TestProfilesThroughAProxyNeedALogin(t *testing.T) {
 		virtual.Run(t, flag, func(t *testing.T) {
 			s := startSite(t, 1, "--console=true", "--set", trustHeader, flag)
 			server := s.Servers[0]
-			password := regexp.MustCompile(`admin, password (\S+)`).FindStringSubmatch(server.Output())
-			if password == nil {
-				t.Fatal("no password is printed")
+			password := testrun.FirstPassword(server.Disk, server.Output())
+			if password == "" {
+				t.Fatal("no password is announced")
 			}
-			login := "Authorization: Basic " + base64.StdEncoding.EncodeToString([]byte("admin:"+password[1])) + "\r\n"
+			login := "Authorization: Basic " + base64.StdEncoding.EncodeToString([]byte("admin:"+password)) + "\r\n"
 			for rest, status := range map[string]string{
 				"HTTP/1.1\r\n": "200",
 				"HTTP/1.0\r\n": want.anonymous,

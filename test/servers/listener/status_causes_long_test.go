@@ -6,6 +6,7 @@
 package listener_test
 
 import (
+	"bytes"
 	"crypto/x509"
 	"encoding/json"
 	"fmt"
@@ -197,6 +198,15 @@ var causes = []cause{
 			}
 		})
 	}},
+	{findings.OpenToNetwork, findings.Notice, "a server has --auth=off", "", func(o *outage) {
+		o.showsOpen.Store(true)
+		o.single()
+	}},
+	{findings.OpenToNetwork, findings.Warning, "a server has aclEnable=false", "", func(o *outage) {
+		o.showsOpen.Store(true)
+		o.Start(withSettings("server --auth= --set brokerName=broker-a --listener "+outside, []string{"aclEnable=false"})...)
+		o.define()
+	}},
 	{findings.UpgradeOpen, findings.Notice, "a broker reports an earlier format", "", func(o *outage) {
 		o.single()
 		o.reportState(protocol.FinishedFormatKey, "9")
@@ -324,11 +334,15 @@ type outage struct {
 	edit        atomic.Pointer[testsite.Editor]
 	repeating   sync.WaitGroup // counts the goroutines of every
 	ended       atomic.Bool
+	showsOpen   atomic.Bool // Otherwise the servers do not report that they are open, so that all can be well.
 }
 
 func newOutage(t *testing.T) *outage {
 	o := &outage{site: newSite(t), nameServers: testsite.Host(0) + ":9876"}
 	o.Edit = func(host string, code int32, resp *remoting.Command) {
+		if code == protocol.GetFindings && !o.showsOpen.Load() {
+			resp.Body = bytes.ReplaceAll(resp.Body, []byte(`"open":true`), []byte(`"open":false`))
+		}
 		if edit := o.edit.Load(); edit != nil {
 			(*edit)(host, code, resp)
 		}

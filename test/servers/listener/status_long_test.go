@@ -11,7 +11,6 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -21,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/findings"
 	"github.com/goddard-mq/goddard/internal/cli"
 	"github.com/goddard-mq/goddard/internal/console/api"
+	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
 
@@ -45,7 +45,7 @@ func (s *site) statusEntries(flags string) (list []findings.Episode, code int) {
 
 // fromConsole returns a response of the first server's console.
 func (s *site) fromConsole(path string) []byte {
-	password := regexp.MustCompile(`password (\S+) \(shown`).FindStringSubmatch(s.Servers[0].Output())[1]
+	password := testrun.FirstPassword(s.Servers[0].Disk, s.Servers[0].Output())
 	req, err := http.NewRequest(http.MethodGet, "http://"+s.Servers[0].Host+":8080"+path, nil)
 	check(s.t, err)
 	req.SetBasicAuth("admin", password)
@@ -91,14 +91,14 @@ func TestCommandsAPIAndConsoleAgree(t *testing.T) { virtual.Test(t, testCommands
 
 func testCommandsAPIAndConsoleAgree(t *testing.T) {
 	s := startSite(t, 1, "--listener", outside, "--console=true")
-	if out, code := s.direct("status"); code != 0 || out != "all is well: no findings\n" {
+	if out, code := s.direct("status"); code != 0 || !strings.Contains(out, "open_to_network") {
 		t.Errorf("a new server: exit code %d:\n%s", code, out)
 	}
 	s.run("group create nightly -a hold.log=false")
 	s.neglect("shop%orders", "shop%billing", "nightly")
 	time.Sleep(5 * time.Minute)
 
-	want := []string{"dead_letters", "dead_letters", "no_members"}
+	want := []string{"dead_letters", "dead_letters", "no_members", "open_to_network"}
 	list, code := s.statusEntries("")
 	var status struct{ Findings, History []findings.Episode }
 	var overview struct{ Problems []findings.Episode }
@@ -156,7 +156,9 @@ func testStatusThroughRestarts(t *testing.T) {
 	s.Servers[3].Stop() // It is the second process of the first machine.
 	time.Sleep(3 * time.Minute)
 	began := time.Now()
-	if list, code := s.statusEntries(""); code != 1 || len(list) != 1 || list[0].Kind != findings.ServerDown || time.Since(began) > 5*time.Second {
+	list, code := s.statusEntries("")
+	list = slices.DeleteFunc(list, func(e findings.Episode) bool { return e.Kind == findings.OpenToNetwork })
+	if code != 1 || len(list) != 1 || list[0].Kind != findings.ServerDown || time.Since(began) > 5*time.Second {
 		t.Errorf("without a server, after %s: exit code %d, %+v", time.Since(began), code, list)
 	}
 	history, _ := s.statusEntries("--from 12h")
