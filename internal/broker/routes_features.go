@@ -11,11 +11,11 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/handler/admin"
 	"github.com/goddard-mq/goddard/internal/broker/handler/clients"
 	"github.com/goddard-mq/goddard/internal/broker/handler/replicas"
+	"github.com/goddard-mq/goddard/internal/broker/handler/rights"
 	"github.com/goddard-mq/goddard/internal/broker/replica/backupsource"
 	"github.com/goddard-mq/goddard/internal/broker/replica/mirror"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
-	"github.com/goddard-mq/goddard/internal/wire/multisend"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -227,7 +227,9 @@ func (b *Broker) mergedRoute(d *Deps) router.Route {
 		Code:   protocol.SendMessages,
 		Name:   "send merged",
 		Access: router.Pub.On(router.Topic).AtMaster(),
-		Rights: router.Rights{Topic: []string{multisend.FieldTopic}},
-		Handle: h.Serve,
+		Rights: router.Rights{Find: rights.NeedMerged(b.topics)},
+		Inline: h.ServeInline,
+		Handle: h.ServeOnPool,
+		Pool:   b.pools.Send,
 	}
 }

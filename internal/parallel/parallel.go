@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package parallel runs the iterations of a loop on a limited number of goroutines.
+// Package parallel runs the iterations of a loop on a limited number of goroutines, or ahead of their use.
 package parallel
 
 import "golang.org/x/sync/errgroup"

@@ -12,30 +12,55 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/multisend"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // moveCopy changes the names in the properties of a request that sends a copy. It leaves other requests unchanged, and
 // allocates nothing for them.
 func (e *Edge) moveCopy(req *remoting.Command) {
-	if req.Code != protocol.SendMessageV2 {
+	var topic []byte
+	switch {
+	case req.Code == protocol.SendMessageV2:
+		topic, _ = req.Fields.Get("b")
+	case req.Code == protocol.SendMessages && multisend.IsSeries(req.Body):
+		topic, _ = req.Fields.Get(multisend.FieldTopic)
+	default:
 		return
 	}
-	topic, _ := req.Fields.Get("b")
 	source, named := req.Fields.Get(protocol.FieldCopyOf)
 	if !named {
 		source = topic
 	}
-	if !bytes.Contains(topic, []byte(separator)) && !bytes.Contains(source, []byte(separator)) {
+	if (!bytes.Contains(topic, []byte(separator)) && !bytes.Contains(source, []byte(separator))) || e.Mode() == Off {
+		return
+	}
+	if req.Code == protocol.SendMessages {
+		req.Body = editSeries(req.Body, func(sent []byte) []byte { return movedProperties(sent, source, topic) })
 		return
 	}
 	sent, _ := req.Fields.Get("i")
-	mark, _ := message.FindProperty(sent, message.PropCluster)
-	if string(mark) != protocol.ResendAlways || !hasNames(sent) || e.Mode() == Off {
+	moved := movedProperties(sent, source, topic)
+	if bytes.Equal(moved, sent) {
 		return
 	}
+	req.Fields = slices.Clone(req.Fields)
+	for i, f := range req.Fields {
+		if string(f.Key) == "i" {
+			req.Fields[i].Value = moved
+		}
+	}
+}
+
+// movedProperties returns the properties that a copy from the topic source gets in topic. It returns those of any other
+// message unchanged.
+func movedProperties(sent, source, topic []byte) []byte {
+	mark, _ := message.FindProperty(sent, message.PropCluster)
+	if string(mark) != protocol.ResendAlways || !hasNames(sent) {
+		return sent
+	}
 	if protocol.IsRetryTopic(string(topic)) || protocol.IsDeadLetterTopic(string(topic)) {
-		return // The group must see the topic that it subscribes to, which can be in another namespace.
+		return sent // The group must see the topic that it subscribes to, which can be in another namespace.
 	}
 	from := OfName(string(source))
 	changed := false
@@ -45,14 +70,9 @@ func (e *Edge) moveCopy(req *remoting.Command) {
 		return next
 	})
 	if !changed {
-		return
+		return sent
 	}
-	req.Fields = slices.Clone(req.Fields)
-	for i, f := range req.Fields {
-		if string(f.Key) == "i" {
-			req.Fields[i].Value = moved
-		}
-	}
+	return moved
 }
 
 // move returns what a name in a message becomes when the message is copied between namespaces. Either may be empty.

@@ -102,9 +102,27 @@ func fullBatch(flag string) func(*translation, *remoting.Exchange) error {
 	}
 }
 
-// declineNames declines a merged send request if the properties of its messages hold names. The client then sends each
-// message in a request of its own.
-func declineNames(_ *translation, x *remoting.Exchange) error {
+// editSeries returns the body of a series with changed properties. It leaves a malformed one to the handler.
+func editSeries(body []byte, edit func(properties []byte) []byte) []byte {
+	messages, err := multisend.DecodeMessages(nil, body)
+	if err != nil {
+		return body
+	}
+	edited := multisend.NewSeries()
+	for _, m := range messages {
+		m.Properties = edit(m.Properties)
+		edited = multisend.AppendMessage(edited, &m)
+	}
+	return edited
+}
+
+// fullMerged translates the properties of a series. It declines any other merged request if the properties of its
+// messages hold names. The client then sends each message in a request of its own.
+func fullMerged(t *translation, x *remoting.Exchange) error {
+	if req := &x.Request; multisend.IsSeries(req.Body) {
+		req.Body = editSeries(req.Body, func(properties []byte) []byte { return fullProperties(t.namespace, properties) })
+		return nil
+	}
 	messages, _ := multisend.DecodeMessages(nil, x.Request.Body) // the handler refuses a malformed body
 	if slices.ContainsFunc(messages, func(m multisend.Message) bool { return hasNames(m.Properties) }) {
 		return protocol.Errorf(multisend.Declined, "in a namespace, send a message that names a topic or group by itself")

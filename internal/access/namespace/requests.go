@@ -98,7 +98,7 @@ var requests = map[int32]*entry{
 	protocol.SendMessageV2:      sendV2,
 	protocol.SendBatchMessage:   sendV2,
 	protocol.SendReplyMessageV2: sendV2,
-	protocol.SendMessages:       {fields: usualFields, request: declineNames},
+	protocol.SendMessages:       {fields: usualFields, request: fullMerged},
 	protocol.EndTransaction:     inHeader,
 	// RecallMessage cancels a timed message. It carries a recall handle, which the producer got when it sent that
 	// message. The topic name inside the handle always keeps its namespace, because clients only pass the handle back

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
@@ -31,10 +32,26 @@ func Messages(ctx context.Context, a *admin.Conn, s topicadmin.QueueSpan) iter.S
 func MessagesWithin(
 	ctx context.Context, a *admin.Conn, s topicadmin.QueueSpan, memory Memory,
 ) iter.Seq2[*Stored, error] {
+	return func(yield func(*Stored, error) bool) {
+		for page, err := range pages(ctx, a, s, memory) {
+			if err != nil {
+				yield(nil, err)
+			}
+			for _, m := range page {
+				if !yield(m, nil) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// pages is like MessagesWithin, but yields the messages of each read together. Their memory stays reserved until the next step.
+func pages(ctx context.Context, a *admin.Conn, s topicadmin.QueueSpan, memory Memory) iter.Seq2[[]*Stored, error] {
 	if memory == nil {
 		memory = unlimited{}
 	}
-	return func(yield func(*Stored, error) bool) {
+	return func(yield func([]*Stored, error) bool) {
 		defer memory.Keep(nil)
 		read := pull
 		for at := s.First; at < s.End; {
@@ -54,10 +71,8 @@ func MessagesWithin(
 				return
 			}
 			memory.Keep(msgs)
-			for _, m := range msgs {
-				if m.QueueOffset >= s.End || !yield(m, nil) {
-					return
-				}
+			if !yield(slices.DeleteFunc(msgs, func(m *Stored) bool { return m.QueueOffset >= s.End }), nil) {
+				return
 			}
 			if next <= at {
 				return // the queue ends earlier than it was

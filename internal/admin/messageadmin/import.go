@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
 	"math"
 	"slices"
@@ -17,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/messagefile"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/routing/route"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -33,12 +35,12 @@ var (
 	ErrMaybeStored = errors.New("the broker did not confirm the send, so the message may be stored")
 )
 
-// Importer sends messages of a file to one topic. It sends one at a time, so the stored messages are always the beginning of the file. It is
-// not safe for concurrent use.
+// Importer sends messages of a file to one topic. The stored messages are always the beginning of the file. It is not safe for
+// concurrent use.
 type Importer struct {
 	a      *admin.Conn
 	layout *route.Route // from the start, so that the queue of a key does not change during a failover
-	latest *route.Route // for addresses
+	sender *bulkSender
 	moved  map[protocol.MessageQueue]protocol.MessageQueue
 	places *KeyPlaces // nil: the topic is not compacted
 	turn   int
@@ -65,14 +67,63 @@ func NewImporter(ctx context.Context, a *admin.Conn, topic string) (*Importer, e
 	if places != nil {
 		places.once = true
 	}
-	return &Importer{a: a, places: places, layout: rt, latest: rt, moved: map[protocol.MessageQueue]protocol.MessageQueue{}}, nil
+	sender := newBulkSender(a)
+	sender.learn(rt)
+	return &Importer{a: a, places: places, layout: rt, sender: sender, moved: map[protocol.MessageQueue]protocol.MessageQueue{}}, nil
 }
 
-// Send stores a message for immediate delivery, also if a deduplication window has its id or keys. confirmed is false if the message is stored,
-// but not yet on disk or on replicas. The end of ctx does not interrupt a request.
+// Imported is the result for one message of a file.
+type Imported struct {
+	Line int
+	// Confirmed is false if the message is stored, but not yet on disk or on replicas.
+	Confirmed bool
+}
+
+// Send stores messages for immediate delivery, also if a deduplication window has their ids or keys, and yields the result of each.
+// The end of ctx does not interrupt a request.
 //
-// After ErrRefused, other messages can be sent. After any error but ErrMaybeStored, the message is not stored.
-func (im *Importer) Send(ctx context.Context, m *messagefile.Message) (confirmed bool, err error) {
+// Every error but ErrRefused ends the iteration. After any error but ErrMaybeStored, the message is not stored, and no later one is.
+func (im *Importer) Send(ctx context.Context, msgs []*messagefile.Message) iter.Seq2[Imported, error] {
+	return func(yield func(Imported, error) bool) {
+		copies, unprepared := im.prepareAll(ctx, msgs)
+		for at := 0; at < len(copies); {
+			n, err := im.sendPatiently(ctx, copies[at:])
+			for end := at + n; at < end; at++ {
+				if !yield(Imported{msgs[at].Line, copies[at].code == protocol.Success}, nil) {
+					return
+				}
+			}
+			if err == nil {
+				continue
+			}
+			if open, ok := errors.AsType[unanswered](err); ok && open.later > 0 {
+				err = fmt.Errorf("%w; so may those up to line %d", err, msgs[at+open.later].Line)
+			}
+			if !yield(Imported{Line: msgs[at].Line}, err) || !errors.Is(err, ErrRefused) {
+				return
+			}
+			at++
+		}
+		if unprepared != nil {
+			yield(Imported{Line: msgs[len(copies)].Line}, unprepared)
+		}
+	}
+}
+
+// prepareAll returns the copies of msgs, up to the first error.
+func (im *Importer) prepareAll(ctx context.Context, msgs []*messagefile.Message) (copies []*outgoing, err error) {
+	for _, m := range msgs {
+		o, err := im.prepare(ctx, m)
+		if err != nil {
+			return copies, err
+		}
+		copies = append(copies, o)
+	}
+	return copies, nil
+}
+
+// prepare returns the copy of a message, with its queues.
+func (im *Importer) prepare(ctx context.Context, m *messagefile.Message) (*outgoing, error) {
 	properties := maps.Clone(m.Properties)
 	if properties[message.PropUniqueKey] == "" {
 		properties[message.PropUniqueKey] = message.NewUniqueID()
@@ -82,51 +133,40 @@ func (im *Importer) Send(ctx context.Context, m *messagefile.Message) (confirmed
 	}
 	o, err := outgoingOf(m, properties)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	tombstone := len(m.Body) == 0 && properties[message.PropNoBody] != message.BodyEmpty
-	queues, err := im.places.Queues(ctx, properties[message.PropKeys], tombstone)
-	if err != nil {
-		return false, err
+	if o.queues, err = im.places.Queues(ctx, properties[message.PropKeys], tombstone); err != nil {
+		return nil, err
 	}
-	if len(queues) == 0 {
-		queues = append(queues, im.queueOf(m, properties))
+	if len(o.queues) == 0 {
+		o.queues = append(o.queues, im.queueOf(m, properties))
 	}
-	confirmed = true
-	for _, q := range queues {
-		durable, err := im.sendPatiently(ctx, q, o)
-		if err != nil {
-			return false, err
-		}
-		confirmed = confirmed && durable
+	for _, q := range o.queues {
 		im.places.sent(properties[message.PropKeys], q, tombstone)
 	}
-	return confirmed, nil
+	return o, nil
 }
 
-// sendPatiently repeats a send for importPatience while the broker group refuses it.
-func (im *Importer) sendPatiently(ctx context.Context, q protocol.MessageQueue, o *outgoing) (confirmed bool, err error) {
-	for deadline := time.Now().Add(importPatience); ; {
-		code, err := im.sendTo(context.WithoutCancel(ctx), q, o)
+// sendPatiently is like bulkSender.send, but repeats the send for importPatience while the broker group refuses it.
+func (im *Importer) sendPatiently(ctx context.Context, copies []*outgoing) (n int, err error) {
+	for deadline := time.Now().Add(importPatience); ctx.Err() == nil; {
+		n, err := im.sender.send(ctx, copies)
 		switch {
-		case err == nil:
-			return code == protocol.Success, nil
 		case errors.As(err, new(unanswered)):
-			return false, fmt.Errorf("%w: %w", ErrMaybeStored, err)
+			return n, fmt.Errorf("%w: %w", ErrMaybeStored, err)
 		case admin.IsCode(err, protocol.MessageIllegal):
-			return false, fmt.Errorf("%w: %w", ErrRefused, err)
-		case !passes(err) || time.Now().After(deadline):
-			return false, err
+			return n, fmt.Errorf("%w: %w", ErrRefused, err)
+		case err == nil || !passes(err) || time.Now().After(deadline):
+			return n, err
 		}
-		select {
-		case <-ctx.Done():
-			return false, ctx.Err()
-		case <-time.After(importPause):
-		}
-		if data, err := im.a.TopicRoute(ctx, q.Topic); err == nil {
-			im.latest = route.New(q.Topic, data)
+		sleep.For(ctx, importPause)
+		if data, err := im.a.TopicRoute(ctx, im.layout.Topic); err == nil {
+			clear(im.sender.masters)
+			im.sender.learn(route.New(im.layout.Topic, data))
 		}
 	}
+	return 0, ctx.Err()
 }
 
 // Compacted reports whether the topic is compacted.
@@ -182,15 +222,6 @@ func (im *Importer) bodyLimit(ctx context.Context) (highest int) {
 func passes(err error) bool {
 	response, ok := errors.AsType[*protocol.Error](err)
 	return !ok || slices.Contains([]int32{protocol.SystemBusy, protocol.ServiceNotAvailable, protocol.FlowControl}, response.Code)
-}
-
-func (im *Importer) sendTo(ctx context.Context, q protocol.MessageQueue, o *outgoing) (code int32, err error) {
-	b, _ := im.latest.Broker(q.BrokerName)
-	if b.Master() == "" {
-		return 0, fmt.Errorf("%s has no master", q.BrokerName)
-	}
-	_, code, _, err = store(ctx, im.a, admin.Broker{Cluster: b.Cluster, Name: b.Name, Addr: b.Master()}, q, o)
-	return code, err
 }
 
 func outgoingOf(m *messagefile.Message, properties map[string]string) (*outgoing, error) {

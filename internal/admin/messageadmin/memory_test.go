@@ -43,9 +43,12 @@ func TestJobsRepeatRequestsWhileTheBrokerLacksMemory(t *testing.T) {
 		"a resend": func(a *admin.Conn, b admin.Broker) error {
 			m := &Stored{Record: message.Record{Properties: message.AppendProperty(nil, "RETRY_TOPIC", "T")}}
 			m.Topic = []byte("%DLQ%G")
-			r := &resending{a: a, job: &ResendJob{Group: "G"}}
-			_, _, err := r.sendWithinMemory(t.Context(), b, m)
-			return err
+			r := newResending(a, &ResendJob{Group: "G"})
+			for {
+				if results, err := r.step(t.Context(), b, []*Stored{m}); len(results) > 0 || err != nil {
+					return err
+				}
+			}
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

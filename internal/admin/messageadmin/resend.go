@@ -59,6 +59,8 @@ type ResendSummary struct {
 	Behind []topicadmin.Place
 	// Unknown is true if the send of the message at Next[0] has an unknown outcome: its copy may be stored or not.
 	Unknown bool
+	// InDoubt is the number of selected messages from Next[0] on whose outcome is unknown.
+	InDoubt int
 }
 
 // Resend sends dead letters again and reports each. The dead letters themselves are not removed. Their brokers store that they were sent,
@@ -81,7 +83,7 @@ func Resend(ctx context.Context, a *admin.Conn, job *ResendJob, report func(Rese
 		return ResendSummary{Next: begins(job.Spans)}, err
 	}
 	spans := job.claims.workingFirst(job.Spans)
-	r := &resending{a: a, job: job, routes: map[string]*route.Route{}, keys: map[string]topicKeys{}}
+	r := newResending(a, job)
 	for i := range spans {
 		if err := r.span(ctx, &spans[i], report); err != nil {
 			r.summary.Next = append(r.summary.Next, begins(spans[i+1:])...)
@@ -119,12 +121,18 @@ func begins(spans []topicadmin.QueueSpan) []topicadmin.Place {
 
 // resending is a running ResendJob.
 type resending struct {
-	a       *admin.Conn
-	job     *ResendJob
-	routes  map[string]*route.Route // by topic; nil where there is none
-	summary ResendSummary
-	last    time.Time            // when the last one was sent
-	keys    map[string]topicKeys // by topic
+	a        *admin.Conn
+	job      *ResendJob
+	routes   map[string]*route.Route // by topic; nil where there is none
+	summary  ResendSummary
+	sender   *bulkSender
+	due      time.Time            // is the earliest time of the next send, according to the job's rate
+	progress time.Time            // is when the last message was stored
+	keys     map[string]topicKeys // by topic
+}
+
+func newResending(a *admin.Conn, job *ResendJob) *resending {
+	return &resending{a: a, job: job, routes: map[string]*route.Route{}, sender: newBulkSender(a), keys: map[string]topicKeys{}}
 }
 
 // span sends the messages of one span. If there is an error, Next begins with the place to continue.
@@ -138,43 +146,123 @@ func (r *resending) span(ctx context.Context, s *topicadmin.QueueSpan, report fu
 	}
 	choice := r.job.Choice
 	choice.Skip = nil // the loop counts the skipped messages
-	for m, err := range choice.Messages(ctx, r.a, []topicadmin.QueueSpan{*s}, r.job.Memory) {
+	for page, err := range choice.pages(ctx, r.a, *s, r.job.Memory) {
 		if err != nil {
 			return stop(err)
 		}
-		next = m.QueueOffset
-		skip, err := r.awaitTurn(ctx, s.At(next))
-		if err != nil {
-			return stop(err)
-		}
-		if skip {
-			r.summary.Skipped++
-			next++
-			continue
-		}
-		done := Resent{Stored: m, Topic: m.Origin()}
-		if !r.job.DryRun {
-			done.To, done.Code, done.Err = r.sendWithinMemory(ctx, s.Broker, m)
-		}
-		if done.Err != nil && !aboutMessage(done.Err) {
-			r.summary.Unknown = errors.As(done.Err, new(unanswered))
-			return stop(fmt.Errorf("send %s again: %w", m.Place(), done.Err))
-		}
-		if done.Err != nil {
-			r.summary.Failed++
-		} else {
-			r.summary.Sent++
-		}
-		if done.Err == nil && !r.job.DryRun {
-			sent.add(ctx, m.QueueOffset)
-		}
-		next++
-		if err := report(done); err != nil {
-			return stop(err)
+		for len(page) > 0 {
+			next = page[0].QueueOffset
+			skip, err := r.awaitTurn(ctx, s.At(next))
+			if err != nil {
+				return stop(err)
+			}
+			if skip {
+				r.summary.Skipped++
+				next++
+				page = page[1:]
+				continue
+			}
+			results, failure := r.step(ctx, s.Broker, page)
+			for _, done := range results { // They have been sent, so they count even if a report fails.
+				r.count(ctx, &done, sent)
+				next = done.QueueOffset + 1
+				if err == nil {
+					err = report(done)
+				}
+			}
+			page = page[len(results):]
+			if failure != nil {
+				next = page[0].QueueOffset
+				return stop(fmt.Errorf("send %s again: %w", page[0].Place(), failure))
+			}
+			if err != nil {
+				return stop(err)
+			}
 		}
 	}
 	r.summary.Behind = append(r.summary.Behind, s.At(next))
 	return nil
+}
+
+// count adds a result to the summary and to the log of its span.
+func (r *resending) count(ctx context.Context, done *Resent, sent *resendLog) {
+	if done.Err != nil {
+		r.summary.Failed++
+		return
+	}
+	r.summary.Sent++
+	if !r.job.DryRun {
+		sent.add(ctx, done.QueueOffset)
+	}
+}
+
+// step sends a beginning of page, and returns the results of those messages. An error concerns the next message, and ends
+// the job. If the broker asks for a pause, step makes it, and returns neither.
+func (r *resending) step(ctx context.Context, from admin.Broker, page []*Stored) (results []Resent, err error) {
+	if r.job.DryRun {
+		return []Resent{{Stored: page[0], Topic: page[0].Origin()}}, nil
+	}
+	began := time.Now()
+	n := 0
+	copies, err := r.prepareSeries(context.WithoutCancel(ctx), from, page)
+	if err == nil {
+		n, err = r.sender.send(ctx, copies)
+	}
+	for i, m := range page[:n] {
+		results = append(results, Resent{Stored: m, Topic: m.Origin(), To: copies[i].at, Code: copies[i].code})
+	}
+	if n > 0 {
+		r.progress = time.Now()
+	}
+	if r.job.Rate > 0 {
+		r.due = began.Add(time.Duration(float64(max(n, 1)) * float64(time.Second) / r.job.Rate))
+	}
+	open, unknown := errors.AsType[unanswered](err)
+	switch {
+	case unknown:
+		r.summary.Unknown = true
+		r.summary.InDoubt = 1 + open.later
+	case aboutMessage(err):
+		return append(results, Resent{Stored: page[n], Topic: page[n].Origin(), Err: err}), nil
+	case lacksMemory(err), errors.Is(err, protocol.ErrQuota) && time.Since(r.progress) < quotaPatience:
+		sleep.For(ctx, flowControlDelay)
+		return results, nil
+	}
+	return results, err
+}
+
+// quotaPatience is how long after its last stored message a job waits for a quota, which it may have used up itself.
+const quotaPatience = 30 * time.Second
+
+// rateSteps is the least number of steps in a second into which a job divides its rate, so that it sends no bursts.
+const rateSteps = 100
+
+// prepareSeries returns the copies of the first message of page, and of those that can share its request.
+func (r *resending) prepareSeries(ctx context.Context, from admin.Broker, page []*Stored) ([]*outgoing, error) {
+	first, err := r.prepare(ctx, from, page[0])
+	if err != nil {
+		return nil, err
+	}
+	q := first.queues[0]
+	limit := min(len(page), r.sender.window(q.BrokerName))
+	if r.job.Rate > 0 {
+		limit = max(int(min(float64(limit), r.job.Rate/rateSteps)), 1)
+	}
+	if r.keys[q.Topic].places != nil { // In a compacted topic, the queue of a key depends on the copies before it.
+		limit = 1
+	}
+	copies := []*outgoing{first}
+	for _, m := range page[1:limit] {
+		if skip, err := r.skips(ctx, m.Place()); skip || err != nil || (r.job.ToTopic && m.Origin() != q.Topic) {
+			break
+		}
+		copied, err := r.prepare(ctx, from, m)
+		if err != nil || !copied.goesWith(first) { // The next step reports an error.
+			break
+		}
+		copies = append(copies, copied)
+	}
+	return copies, nil
 }
 
 // awaitTurn waits until a message may be sent, or reports that the job leaves it out.
@@ -206,15 +294,8 @@ func (r *resending) pace(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	if r.job.Rate > 0 && !r.job.DryRun {
-		wait := time.NewTimer(time.Until(r.last.Add(time.Duration(float64(time.Second) / r.job.Rate))))
-		defer wait.Stop()
-		select {
-		case <-wait.C:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-		r.last = time.Now()
+	if wait := time.Until(r.due); wait > 0 && !sleep.For(ctx, wait) {
+		return ctx.Err()
 	}
 	return nil
 }
@@ -239,66 +320,31 @@ func aboutMessage(err error) bool {
 	return errors.Is(err, ErrNoOrigin) || errors.Is(err, admin.ErrNoTopic) || errors.Is(err, ErrNotWritable)
 }
 
-// unanswered is a failure after which it is unknown whether the message was stored.
-type unanswered struct{ error }
-
-// Unwrap returns the cause.
-func (u unanswered) Unwrap() error { return u.error }
-
-// sendWithinMemory calls send, and repeats it while the broker has no memory for the copy. The end of ctx stops the
-// repetitions, but does not interrupt a request.
-func (r *resending) sendWithinMemory(ctx context.Context, from admin.Broker, m *Stored) (topicadmin.Place, int32, error) {
-	for {
-		p, code, err := r.send(context.WithoutCancel(ctx), from, m)
-		maybeStored := errors.As(err, new(unanswered))
-		if maybeStored || !lacksMemory(err) || !sleep.For(ctx, flowControlDelay) {
-			return p, code, err
-		}
-	}
-}
-
-// send sends the copy of one dead letter. code is SUCCESS, or another code for a message that was stored.
-func (r *resending) send(ctx context.Context, from admin.Broker, m *Stored) (p topicadmin.Place, code int32, err error) {
+// prepare returns the copy of a message, and tells the sender the masters that it goes to.
+func (r *resending) prepare(ctx context.Context, from admin.Broker, m *Stored) (*outgoing, error) {
 	origin := m.Origin()
 	if origin == "" || protocol.IsRetryTopic(origin) || protocol.IsDeadLetterTopic(origin) {
-		return topicadmin.Place{}, 0, ErrNoOrigin
+		return nil, ErrNoOrigin
+	}
+	copied := &outgoing{
+		sysFlag:    m.SysFlag & (message.FlagCompressed | message.CompressionMask | message.FlagMultiTags),
+		flag:       m.Flag,
+		born:       m.BornTimestamp,
+		properties: r.properties(m),
+		body:       m.Body,
 	}
 	if !r.job.ToTopic {
-		return r.sendToGroup(ctx, from, m)
+		r.sender.masters[from.Name] = from
+		copied.queues = []protocol.MessageQueue{{Topic: protocol.RetryTopic(r.job.Group), BrokerName: from.Name, QueueID: -1}}
+		return copied, nil
 	}
 	rt, err := r.route(ctx, origin)
 	if err != nil {
-		return topicadmin.Place{}, 0, err
+		return nil, err
 	}
-	queues, err := r.queuesFor(ctx, rt, from, m)
-	for _, q := range queues {
-		b, _ := rt.Broker(q.BrokerName)
-		if b.Master() == "" {
-			return topicadmin.Place{}, 0, fmt.Errorf("%s: %w", q.BrokerName, admin.ErrNoMaster)
-		}
-		if p, code, _, err = r.sendTo(ctx, admin.Broker{Cluster: b.Cluster, Name: b.Name, Addr: b.Master()}, q, m); err != nil {
-			break
-		}
-	}
-	return p, code, err
-}
-
-// sendToGroup sends to the retry topic at the broker with the dead letter, and checks that the copy is there.
-func (r *resending) sendToGroup(ctx context.Context, from admin.Broker, m *Stored) (topicadmin.Place, int32, error) {
-	retry := protocol.RetryTopic(r.job.Group)
-	q := protocol.MessageQueue{Topic: retry, BrokerName: from.Name, QueueID: -1}
-	p, code, physicalOffset, err := r.sendTo(ctx, from, q, m)
-	if err != nil {
-		return topicadmin.Place{}, 0, err
-	}
-	copied, err := view(ctx, r.a, from, retry, physicalOffset)
-	switch {
-	case err != nil:
-		return p, code, unanswered{fmt.Errorf("check the copy: %w", err)}
-	case string(copied.Topic) != retry:
-		return p, code, ErrOrdered
-	}
-	return copied.Place(), code, nil
+	r.sender.learn(rt)
+	copied.queues, err = r.queuesFor(ctx, rt, from, m)
+	return copied, err
 }
 
 func (r *resending) route(ctx context.Context, topic string) (*route.Route, error) {
@@ -317,14 +363,6 @@ func (r *resending) route(ctx context.Context, topic string) (*route.Route, erro
 		return nil, fmt.Errorf("topic %s: %w", topic, admin.ErrNoTopic)
 	}
 	return rt, nil
-}
-
-// sendTo sends a copy to one queue, -1 for any.
-func (r *resending) sendTo(ctx context.Context, b admin.Broker, q protocol.MessageQueue, m *Stored) (p topicadmin.Place, code int32, physicalOffset int64, err error) {
-	return store(ctx, r.a, b, q, &outgoing{
-		sysFlag: m.SysFlag & (message.FlagCompressed | message.CompressionMask | message.FlagMultiTags),
-		born:    m.BornTimestamp, flag: m.Flag, properties: r.properties(m), body: m.Body,
-	})
 }
 
 // staysBehind lists the properties that are not copied: those about the old position, the attempts and the failure, and

@@ -39,16 +39,16 @@ func TestResendWithoutAnAnswerIsSaidToBeUnknown(t *testing.T) {
 		t.Cleanup(func() { _ = a.Close() })
 		return a
 	}
-	r := &resending{a: open(l.Addr().String()), job: &ResendJob{Group: "G"}}
+	r := newResending(open(l.Addr().String()), &ResendJob{Group: "G"})
 	m := &Stored{Record: message.Record{Topic: []byte("%DLQ%G"), Body: []byte("x"), Properties: message.AppendProperty(nil, "RETRY_TOPIC", "T")}}
-	_, _, err = r.send(t.Context(), admin.Broker{Name: "b", Addr: l.Addr().String()}, m)
+	_, err = r.step(t.Context(), admin.Broker{Name: "b", Addr: l.Addr().String()}, []*Stored{m})
 	if !errors.As(err, new(unanswered)) || aboutMessage(err) {
 		t.Errorf("%v, want that it is not known", err)
 	}
 	nobody := l.Addr().String()
 	_ = l.Close()
-	r.a = open(nobody)
-	if _, _, err = r.send(t.Context(), admin.Broker{Name: "b", Addr: nobody}, m); err == nil || errors.As(err, new(unanswered)) {
+	r = newResending(open(nobody), r.job)
+	if _, err = r.step(t.Context(), admin.Broker{Name: "b", Addr: nobody}, []*Stored{m}); err == nil || errors.As(err, new(unanswered)) {
 		t.Errorf("%v, want that there was no connection", err)
 	}
 }
@@ -74,7 +74,7 @@ func TestRefusedSendThatMayBeStoredIsSaidToBeUnknown(t *testing.T) {
 		}
 		t.Cleanup(func() { _ = a.Close() })
 		b := admin.Broker{Name: "b", Addr: l.Addr().String()}
-		_, _, _, err = store(t.Context(), a, b, protocol.MessageQueue{Topic: "T"}, &outgoing{body: []byte("x")})
+		_, err = store(t.Context(), a, b, protocol.MessageQueue{Topic: "T"}, &outgoing{body: []byte("x")})
 		if !admin.IsCode(err, protocol.ServiceNotAvailable) || errors.As(err, new(unanswered)) != maybeStored {
 			t.Errorf("maybeStored=%t: got %#v", maybeStored, err)
 		}

@@ -10,7 +10,6 @@ import (
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -24,13 +23,13 @@ var (
 
 // Restorer sends messages to their topics that a broker has removed from its log.
 type Restorer struct {
-	resending
+	*resending
 	earlier map[string]bool // ids of the messages of compacted topics that Restore has got. Their copies are no newer values
 }
 
 // NewRestorer returns a Restorer. With dryRun, it sends nothing.
 func NewRestorer(a *admin.Conn, dryRun bool) *Restorer {
-	return &Restorer{resending{a: a, job: &ResendJob{ToTopic: true, DryRun: dryRun}, routes: map[string]*route.Route{}, keys: map[string]topicKeys{}}, map[string]bool{}}
+	return &Restorer{newResending(a, &ResendJob{ToTopic: true, DryRun: dryRun}), map[string]bool{}}
 }
 
 // Restore sends a message. It is called in the order of the log. The error is one that would also affect the next message.
@@ -38,12 +37,23 @@ func (r *Restorer) Restore(ctx context.Context, m *Stored) (Resent, error) {
 	clear(r.routes) // a master may have changed
 	done := Resent{Stored: m, Topic: string(m.Topic)}
 	if done.Err = r.check(ctx, m); done.Err == nil && !r.job.DryRun {
-		done.To, done.Code, done.Err = r.send(context.WithoutCancel(ctx), admin.Broker{}, m)
+		done.Err = r.send(context.WithoutCancel(ctx), &done)
 	}
 	if err := done.Err; err != nil && !aboutMessage(err) && !errors.Is(err, ErrExists) && !errors.Is(err, ErrReplaced) && !errors.Is(err, ErrInternal) {
 		return done, fmt.Errorf("send message %s again: %w", m.ID(), err)
 	}
 	return done, nil
+}
+
+// send sends the copy of a message, and adds its place to done.
+func (r *Restorer) send(ctx context.Context, done *Resent) error {
+	copied, err := r.prepare(ctx, admin.Broker{}, done.Stored)
+	if err != nil {
+		return err
+	}
+	err = r.sender.sendAlone(ctx, copied)
+	done.To, done.Code = copied.at, copied.code
+	return err
 }
 
 // check returns an error if a message should not be restored.

@@ -115,17 +115,31 @@ func (sel *Selection) Messages(
 ) iter.Seq2[*Stored, error] {
 	return func(yield func(*Stored, error) bool) {
 		for _, s := range spans {
-			for m, err := range MessagesWithin(ctx, a, s, memory) {
+			for page, err := range sel.pages(ctx, a, s, memory) {
 				if err != nil {
 					yield(nil, err)
 					return
 				}
-				if sel.endsBefore(m) {
-					break
+				for _, m := range page {
+					if !yield(m, nil) {
+						return
+					}
 				}
-				if sel.Matches(m) && !yield(m, nil) {
-					return
-				}
+			}
+		}
+	}
+}
+
+// pages yields the selected messages of each read together.
+func (sel *Selection) pages(ctx context.Context, a *admin.Conn, s topicadmin.QueueSpan, memory Memory) iter.Seq2[[]*Stored, error] {
+	return func(yield func([]*Stored, error) bool) {
+		for page, err := range pages(ctx, a, s, memory) {
+			end := slices.IndexFunc(page, sel.endsBefore)
+			if end >= 0 {
+				page = page[:end]
+			}
+			if !yield(slices.DeleteFunc(page, func(m *Stored) bool { return !sel.Matches(m) }), err) || end >= 0 {
+				return
 			}
 		}
 	}

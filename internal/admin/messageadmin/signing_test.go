@@ -43,7 +43,7 @@ func TestRequestsAreSigned(t *testing.T) {
 		func() error { _, err := a.TopicRoute(t.Context(), "T"); return err },
 		func() error { return a.SetKeyValue(t.Context(), "N", "k", "v") },
 		func() error {
-			_, _, _, err := store(t.Context(), a, admin.Broker{Addr: addr}, protocol.MessageQueue{Topic: "T"}, &outgoing{body: []byte("x")})
+			_, err := store(t.Context(), a, admin.Broker{Addr: addr}, protocol.MessageQueue{Topic: "T"}, &outgoing{body: []byte("x")})
 			return err
 		},
 		func() error {

@@ -17,6 +17,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/tidwall/gjson"
+
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -25,6 +27,7 @@ import (
 // Message is the message of one line.
 type Message struct {
 	Line  int
+	Bytes int    // is the length of the line
 	Topic string // to which it was first sent; "" if the line names none
 	// Broker and Queue are where it was stored in Topic. Queue is -1 if that is unknown.
 	Broker     string
@@ -42,9 +45,9 @@ var ignored = []string{
 	"bodyGbk", "decoded", "decodeError",
 }
 
-// fields holds the values of a line that were not read yet, and the first error.
+// fields holds the JSON of the values of a line that were not read yet, and the first error.
 type fields struct {
-	values map[string]json.RawMessage
+	values map[string]string
 	err    error
 }
 
@@ -56,7 +59,10 @@ func parse(line []byte) (*Message, error) {
 	if line[0] != '{' {
 		return nil, fmt.Errorf("want a JSON object such as {\"body\":\"text\"}, not %.20q. jq -c '.[]' converts a JSON array, and 'goddard produce' sends plain lines", line)
 	}
-	values, err := object(line)
+	if !json.Valid(line) {
+		return nil, syntaxError(line)
+	}
+	values, err := object(string(line))
 	if err != nil {
 		return nil, err
 	}
@@ -64,7 +70,7 @@ func parse(line []byte) (*Message, error) {
 	m := &Message{Flag: f.number("flag", 0), Born: f.time("bornAt"), Properties: f.properties()}
 	m.Body = f.body(m.Properties[message.PropNoBody] != "")
 	m.Topic, m.Broker, m.Queue = f.text("topic"), f.text("broker"), f.number("queue", -1)
-	_ = json.Unmarshal(values["storedAt"], &m.Stored)
+	m.Stored, _ = time.Parse(time.RFC3339, strings.Trim(values["storedAt"], `"`))
 	if original := f.text("originalTopic"); protocol.IsDeadLetterTopic(m.Topic) || protocol.IsRetryTopic(m.Topic) {
 		m.Topic, m.Broker, m.Queue = cmp.Or(original, m.Topic), "", -1
 	}
@@ -85,46 +91,42 @@ func parse(line []byte) (*Message, error) {
 // maxValues limits the fields of an object. More do not fit into the properties of a message.
 const maxValues = message.MaxProperties / 2
 
-// object returns the values of a JSON object, without those that are null. Unlike json.Unmarshal, it refuses a name that occurs twice.
-func object(text []byte) (map[string]json.RawMessage, error) {
-	d := json.NewDecoder(bytes.NewReader(text))
-	if first, err := d.Token(); err != nil || first != json.Delim('{') {
+// usualValues is the number of fields of an exported message, with some to spare.
+const usualValues = 20
+
+// object returns the JSON of each value of an object, without those that are null. The text must be valid JSON. Unlike
+// json.Unmarshal, object refuses a name that occurs twice.
+func object(text string) (values map[string]string, err error) {
+	if text[0] != '{' {
 		return nil, errors.New("want a JSON object")
 	}
-	values := map[string]json.RawMessage{}
-	for d.More() {
-		if len(values) == maxValues {
-			return nil, fmt.Errorf("the object has more than %d fields", maxValues)
+	values = make(map[string]string, min(strings.Count(text, `":`), usualValues))
+	gjson.Parse(text).ForEach(func(name, value gjson.Result) bool {
+		switch {
+		case len(values) == maxValues:
+			err = fmt.Errorf("the object has more than %d fields", maxValues)
+		case values[name.Str] != "":
+			err = fmt.Errorf("%.40q occurs twice", name.Str)
 		}
-		token, err := d.Token()
-		var value json.RawMessage
-		if err == nil {
-			err = d.Decode(&value)
-		}
-		if err != nil {
-			return nil, syntaxError(err)
-		}
-		name, _ := token.(string)
-		if values[name] != nil {
-			return nil, fmt.Errorf("%.40q occurs twice", name)
-		}
-		values[name] = value
-	}
-	if _, err := d.Token(); err != nil {
-		return nil, syntaxError(err)
-	}
-	if rest := bytes.TrimSpace(text[d.InputOffset():]); len(rest) > 0 {
-		return nil, fmt.Errorf("%.20q follows the object: want one object per line, without commas between them", rest)
-	}
-	maps.DeleteFunc(values, func(_ string, value json.RawMessage) bool { return string(value) == "null" })
-	return values, nil
+		values[name.Str] = value.Raw
+		return err == nil
+	})
+	maps.DeleteFunc(values, func(_, value string) bool { return value == "null" })
+	return values, err
 }
 
-func syntaxError(err error) error {
-	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+// syntaxError explains why a line is not valid JSON.
+func syntaxError(line []byte) error {
+	d := json.NewDecoder(bytes.NewReader(line))
+	switch err := d.Decode(new(json.RawMessage)); {
+	case err == nil:
+		rest := bytes.TrimSpace(line[d.InputOffset():])
+		return fmt.Errorf("%.20q follows the object: want one object per line, without commas between them", rest)
+	case errors.Is(err, io.ErrUnexpectedEOF):
 		return errors.New("the object does not end in this line: the file is cut off, or is indented JSON, which jq -c . converts")
+	default:
+		return fmt.Errorf("invalid JSON: %w", err)
 	}
-	return fmt.Errorf("invalid JSON: %w", err)
 }
 
 func (f *fields) fail(format string, args ...any) {
@@ -136,13 +138,13 @@ func (f *fields) fail(format string, args ...any) {
 // maxField limits the JSON of a field other than the body before it is decoded, in bytes. It leaves room for escapes and spaces.
 const maxField = 16 * message.MaxProperties
 
-// take returns the value of a field and marks it as read. It returns nil if the line has no such field.
-func (f *fields) take(name string) json.RawMessage {
+// take returns the value of a field and marks it as read. It returns "" if the line has no such field.
+func (f *fields) take(name string) string {
 	value := f.values[name]
 	delete(f.values, name)
 	if len(value) > maxField && name != "body" && name != "bodyBase64" {
 		f.fail("%s has %d bytes: the limit for properties, tag and keys together is %d", name, len(value), message.MaxProperties)
-		return nil
+		return ""
 	}
 	return value
 }
@@ -150,22 +152,24 @@ func (f *fields) take(name string) json.RawMessage {
 func (f *fields) text(name string) string { return f.scalar(name, f.take(name)) }
 
 // scalar returns a string, or a number or a boolean as it is written. what names the value in errors.
-func (f *fields) scalar(what string, value json.RawMessage) string {
+func (f *fields) scalar(what, value string) string {
 	switch {
-	case value == nil || string(value) == "null":
+	case value == "" || value == "null":
 		return ""
 	case value[0] == '{' || value[0] == '[':
 		f.fail("%s must be a string, not an object or a list: in jq, tojson makes a string of it", what)
 		return ""
 	case value[0] != '"':
-		return string(value)
+		return value
+	case !strings.Contains(value, `\u`):
+		return gjson.Parse(value).Str
 	}
 	var text string
-	if err := json.Unmarshal(value, &text); err != nil {
+	if err := json.Unmarshal([]byte(value), &text); err != nil {
 		f.fail("%s: %w", what, err)
 	}
 	const replacement = string(utf8.RuneError) // json.Unmarshal puts it in the place of half a surrogate pair
-	if n := strings.Count(text, replacement); n > 0 && n > bytes.Count(value, []byte(replacement))+bytes.Count(bytes.ToLower(value), []byte(`\ufffd`)) {
+	if n := strings.Count(text, replacement); n > 0 && n > strings.Count(value, replacement)+strings.Count(strings.ToLower(value), `\ufffd`) {
 		f.fail(`%s has half a surrogate pair (\ud800 to \udfff), which is no character: put binary bodies into bodyBase64`, what)
 	}
 	return text

@@ -4,11 +4,12 @@
 package messagefile
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/tidwall/gjson"
 
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
@@ -20,11 +21,11 @@ func (f *fields) properties() map[string]string {
 	f.addObject(all, "system")
 	f.addObject(all, "properties")
 	for _, p := range [...]struct{ field, name string }{{"id", message.PropUniqueKey}, {"tag", message.PropTags}, {"shardingKey", message.PropShardingKey}} {
-		if value := f.take(p.field); value != nil {
+		if value := f.take(p.field); value != "" {
 			all[p.name] = f.scalar(p.field, value)
 		}
 	}
-	if value := f.take("keys"); value != nil {
+	if value := f.take("keys"); value != "" {
 		if keys := f.keys(value); !slices.Equal(keys, strings.Fields(all[message.PropKeys])) {
 			all[message.PropKeys] = strings.Join(keys, message.KeySeparator)
 		}
@@ -48,7 +49,7 @@ func (f *fields) properties() map[string]string {
 // addObject adds the properties in a field to all.
 func (f *fields) addObject(all map[string]string, field string) {
 	text := f.take(field)
-	if text == nil {
+	if text == "" {
 		return
 	}
 	values, err := object(text)
@@ -61,14 +62,13 @@ func (f *fields) addObject(all map[string]string, field string) {
 }
 
 // keys reads a list of keys, or one string in which spaces separate them.
-func (f *fields) keys(value json.RawMessage) []string {
-	var list []json.RawMessage
-	if json.Unmarshal(value, &list) != nil {
+func (f *fields) keys(value string) []string {
+	if value[0] != '[' {
 		return strings.Fields(f.scalar("keys", value))
 	}
 	var keys []string
-	for _, item := range list {
-		key := strings.TrimSpace(f.scalar("a key", item))
+	for _, item := range gjson.Parse(value).Array() {
+		key := strings.TrimSpace(f.scalar("a key", item.Raw))
 		if strings.Contains(key, message.KeySeparator) {
 			f.fail("the key %.40q contains a space, which separates keys in RocketMQ: replace the space", key)
 		}

@@ -53,6 +53,7 @@ func Read(r io.Reader, from int) iter.Seq2[*Message, error] {
 				err = &LineError{number, err}
 			} else {
 				m.Line = number
+				m.Bytes = len(text)
 			}
 			if !yield(m, err) {
 				return

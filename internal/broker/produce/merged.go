@@ -21,6 +21,8 @@ type MergedRequest struct {
 	multisend.Header
 	Origin
 	Messages []multisend.Message
+	// Series is true if no message may be stored after one has been refused. Origin.Inline must not be set then.
+	Series bool
 	// Quota charges one message of the given size to the quotas. If it returns an error, the message is refused with
 	// that error. Quota is nil if there are no quotas.
 	Quota func(bytes int) error
@@ -39,8 +41,8 @@ type MergedRequest struct {
 //     would delay all messages of the request, because they share one response.
 var ErrDeclined = &protocol.Error{Code: multisend.Declined, Remark: "send each message in a request of its own"}
 
-// StartMerged checks the messages of a request, and appends them to the log. It does not block, and keeps no reference
-// to req. The caller must call Store.Commit afterwards, which starts writing the appended messages.
+// StartMerged checks the messages of a request, and appends them to the log. It keeps no reference to req. With
+// req.Inline, it does not block, and the caller must call Store.Commit afterwards, which starts writing the messages.
 //
 // If StartMerged returns nil, it calls the given MergedReply once, when all messages have their results. That may
 // happen before StartMerged returns. If it returns an error, it has stored nothing and never calls the MergedReply.
@@ -49,12 +51,12 @@ func (h *Sender) StartMerged(req *MergedRequest, reply MergedReply) error {
 		return refusal
 	}
 	single := Request{Origin: req.Origin}
-	single.Inline = true
 	single.OwnClient = true // No other client merges sends.
 	single.ProducerGroup = req.ProducerGroup
 	single.Topic = req.Topic
+	single.BrokerName = req.BrokerName
 	single.QueueID = protocol.AnyQueue
-	if h.mustNotRunInline(&single.SendRequest) {
+	if req.Inline && h.mustNotRunInline(&single.SendRequest) {
 		return ErrDeclined
 	}
 	s := newSending(h, &single)
@@ -63,25 +65,27 @@ func (h *Sender) StartMerged(req *MergedRequest, reply MergedReply) error {
 	if err != nil {
 		return err
 	}
-	if !multisend.MergeableTopic(t.TopicName) {
+	if !req.Series && !multisend.MergeableTopic(t.TopicName) {
 		return ErrDeclined
 	}
 
 	results := newMergedResults(len(req.Messages), reply)
-	collector := newCollector(h, results)
+	collector := newCollector(h, results, req.Series)
+	stopped := false
 	for i := range req.Messages {
-		m := &req.Messages[i]
-		if err := h.admitMerged(req, m); err != nil {
+		err := error(ErrDeclined)
+		if !stopped {
+			err = h.startPart(req, &req.Messages[i], s, t, collector)
+		}
+		if err != nil {
 			results.addRun().refuse(err)
-			continue
 		}
-		s.continueWith(m)
-		declined := h.startPart(s, t, collector)
-		if declined && req.Refund != nil {
-			req.Refund(quotaBytes(m))
-		}
+		stopped = (req.Series && err != nil) || collector.stopped()
 	}
 	collector.finish()
+	if !req.Inline {
+		h.d.Store.Commit()
+	}
 	results.leave(false)
 	return nil
 }
@@ -115,46 +119,52 @@ func (s *sending) continueWith(m *multisend.Message) {
 	s.req.Body = m.Body
 }
 
-// startPart checks one message of a MergedRequest, and starts to store it in the topic t. It adds the message to a run,
-// which gets its result, success or error.
-//
-// declined is true if storing the message would block. The result is then ErrDeclined.
-func (h *Sender) startPart(s *sending, t *topic.Config, collector *appendCollector) (declined bool) {
-	results := collector.results
-	err := s.checkQueue(t)
-	if err == nil {
-		err = h.build(s, t)
+// startPart checks the message m of a request, and starts to store it in the topic t. It adds the message to a run, which
+// gets its result later. If it returns an error, the message has no run yet.
+func (h *Sender) startPart(req *MergedRequest, m *multisend.Message, s *sending, t *topic.Config, collector *appendCollector) error {
+	if err := h.admitMerged(req, m); err != nil {
+		return err
 	}
-	if err != nil {
-		results.addRun().refuse(err)
-		return false
+	s.continueWith(m)
+	if err := s.checkQueue(t); err != nil {
+		return err
+	}
+	if err := h.build(s, t); err != nil {
+		return err
 	}
 	if s.sharesAppend() {
 		// This is an ordinary message. The collector will append it later, together with others.
 		h.inFlight.Add(1)
 		collector.add(s)
-		return false
+		return nil
 	}
 	// This message needs special handling, for example because it is delayed. So it is appended now, on its own. Append
 	// the collected messages first, because they come earlier in the request, and the messages of a queue must keep
 	// their order.
 	collector.appendAll()
+	if collector.stopped() {
+		return ErrDeclined
+	}
+	results := collector.results
 	run := results.addRun()
 	results.await(run, 1)
 	refused, err := h.appendPrepared(s, &run.pending, run)
 	switch {
 	case err != nil:
 		// The only possible error is ErrWouldBlock: for example, the check for duplicates would have to read from disk.
-		// A merged request must not block, so tell the client to send this message in a separate request.
+		// The request must not block, so tell the client to send this message in a separate request.
 		run.refuse(ErrDeclined)
-		declined = true
+		if req.Refund != nil {
+			req.Refund(quotaBytes(m))
+		}
 	case refused != nil:
 		run.result = *refused
 	default:
-		return false
+		return nil
 	}
+	results.failed.Store(true)
 	results.waiting.Add(-1)
-	return declined
+	return nil
 }
 
 // sharesAppend reports whether the message may be appended together with others, in one call of the store. The result

@@ -40,6 +40,8 @@ type mergedResults struct {
 	ids   []byte       // is the memory that await divides among the runs, for the offset ids of their messages
 	// waiting counts the appends that the store has not answered, plus one while Sender.StartMerged runs.
 	waiting atomic.Int32
+	// failed is true once an append has failed.
+	failed atomic.Bool
 }
 
 var mergedResultsPool = sync.Pool{New: func() any { return new(mergedResults) }}
@@ -51,6 +53,7 @@ func newMergedResults(messages int, reply MergedReply) *mergedResults {
 	r.runOf = r.runOf[:0]
 	r.ids = slices.Grow(r.ids[:0], messages*idBytes)
 	r.waiting.Store(1)
+	r.failed.Store(false)
 	return r
 }
 
@@ -106,6 +109,9 @@ func (r *mergedRun) refuse(err error) {
 func (r *mergedRun) Appended(a *store.Appended) {
 	r.pending.Finish(a, &r.result)
 	r.result.Header.TransactionID = nil // It would be that of the first message.
+	if r.result.Header.Refused {
+		r.owner.failed.Store(true)
+	}
 }
 
 // Flush implements store.Waiter.

@@ -19,6 +19,7 @@ import (
 type appendCollector struct {
 	sender  *Sender
 	results *mergedResults
+	series  bool // see MergedRequest.Series
 
 	messages   []store.Message // holds the messages in the order of the request
 	properties []byte          // holds the properties of the messages
@@ -39,12 +40,16 @@ type collectedRun struct {
 
 var collectorPool = sync.Pool{New: func() any { return &appendCollector{newest: map[int32]int{}} }}
 
-func newCollector(h *Sender, results *mergedResults) *appendCollector {
+func newCollector(h *Sender, results *mergedResults, series bool) *appendCollector {
 	a := collectorPool.Get().(*appendCollector)
 	a.sender = h
 	a.results = results
+	a.series = series
 	return a
 }
+
+// stopped reports whether the request is a series of which nothing more may be appended.
+func (a *appendCollector) stopped() bool { return a.series && a.results.failed.Load() }
 
 // finish appends the remaining messages, and returns a to the pool.
 func (a *appendCollector) finish() {
@@ -68,7 +73,8 @@ func (a *appendCollector) add(s *sending) {
 func (a *appendCollector) join(s *sending) int {
 	m := &s.message
 	size := int64(RecordSize(m))
-	if i, found := a.newest[m.QueueID]; found {
+	// The log gets a series in the order of the request, so that a crash can cut off only its end.
+	if i, found := a.newest[m.QueueID]; found && (!a.series || i == len(a.runs)-1) {
 		run := &a.runs[i]
 		if size <= run.room && m.NoWait == run.noWait && s.messageType() == run.pending.messageType {
 			run.room -= size
@@ -96,6 +102,11 @@ func (a *appendCollector) appendAll() {
 	rest := a.sortByRun()
 	for _, run := range a.runs {
 		n := int(run.pending.sends)
+		if a.stopped() {
+			a.sender.inFlight.Add(-int64(n))
+			run.refuse(ErrDeclined)
+			continue
+		}
 		a.results.await(run.mergedRun, n)
 		a.sender.d.Store.AppendTogether(rest[:n], run.mergedRun)
 		rest = rest[n:]

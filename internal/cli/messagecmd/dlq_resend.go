@@ -248,7 +248,9 @@ func (f *resendFlags) outcome(cmd *cobra.Command, job *messageadmin.ResendJob, s
 	if errors.Is(err, context.Canceled) {
 		what = "interrupted"
 	}
-	if s.Unknown {
+	if s.InDoubt > 1 {
+		what += fmt.Sprintf("; it is unknown whether the %d from %s on were resent", s.InDoubt, s.Next[0])
+	} else if s.Unknown {
 		what += "; it is unknown whether the one at " + s.Next[0].String() + " was resent"
 	}
 	if len(s.Next) == 0 || s.Sent == 0 && errors.Is(err, admin.ErrInvalid) { // the same command would be refused again

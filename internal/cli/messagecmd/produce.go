@@ -21,6 +21,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
+	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/text/textfile"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -68,9 +69,9 @@ func NewProduce() *cobra.Command {
 			"another, so that the order in each queue is that of the input. If a message cannot be sent, the\n" +
 			"command continues with the next one, and the exit code is 1. It stops if no name server responds, or\n" +
 			"if the topic has no queue to write to.\n\n" +
-			"After the first 100 lines of a --file, up to 256 consecutive lines share a request and, without a\n" +
-			"sharding key, a queue. Each queue still gets its share of the lines, in order. Pipes, delayed and\n" +
-			"large messages, and topics with deduplication or compaction use one request for each message.\n\n" +
+			"After the first 100 lines, up to 256 consecutive lines share a request and, without a sharding key,\n" +
+			"a queue. Each queue still gets its share of the lines, in order, and no line waits for further input.\n" +
+			"Delayed and large messages, and topics with deduplication or compaction, use one request each.\n\n" +
 			"If a broker creates the topic for the first message, the command says so on standard error.\n\n" +
 			"Lines in UTF-16 are sent as UTF-8, and a byte order mark is left out. Use --whole for binary data.",
 		Example: "  goddard produce orders hello\n" +
@@ -234,21 +235,21 @@ func (f *produceFlags) send(cmd *cobra.Command, p *client.Producer, template cli
 		mayBatch: sync.OnceValue(func() bool { return f.mayBatch(ctx, template) }),
 	}
 	defer s.failures.flush()
-	for text, err := range repeated(bodies, f.count) {
-		if err == nil {
-			s.add(ctx, text)
-		} else {
-			s.flush(ctx)
-			if !errors.Is(err, errLongLine) {
-				return fmt.Errorf("read messages: %w", err)
-			}
+	for texts, err := range parallel.ReadAhead(ctx, repeated(bodies, f.count), func(text string) int { return len(text) }) {
+		switch {
+		case err == nil:
+			s.send(ctx, texts)
+		case errors.As(err, new(inputWarning)):
+			_, _ = render.Fprintln(cmd.ErrOrStderr(), "goddard: "+err.Error())
+		case errors.Is(err, errLongLine), ctx.Err() != nil:
 			s.count(ctx, err)
+		default:
+			return fmt.Errorf("read messages: %w", err)
 		}
 		if s.stopped {
 			break
 		}
 	}
-	s.flush(ctx)
 	return s.outcome(ctx)
 }
 

@@ -3,14 +3,13 @@
 
 package messagecmd
 
-// The lines of a file are sent in batches, one batch after another. Concurrent sends would be about as fast, but a
+// Lines are sent in batches, one batch after another. Concurrent sends would be about as fast, but a
 // retry could then put a line behind later ones.
 
 import (
 	"context"
 	"errors"
 	"io"
-	"os"
 	"strings"
 	"time"
 
@@ -26,7 +25,6 @@ const (
 	// singlesFirst is the number of sends that must succeed in a row before batches are used.
 	singlesFirst = 100
 	batchLines   = 256
-	pendingLines = 32 * batchLines
 	// batchedBytes limits a line in a batch, and also what the flags add to it. Larger bodies are sent compressed.
 	batchedBytes = 4 << 10
 	// quotaPause and quotaPatience control the wait for a quota. At one message a second, a batch uses 256 seconds.
@@ -51,11 +49,8 @@ type lineSender struct {
 	patientUntil time.Time // the end of the time in which sends wait for a quota
 }
 
-// mayBatch reports whether the input never makes a read wait, and brokers treat its messages alike in a batch.
+// mayBatch reports whether brokers treat the messages alike in a batch.
 func (f *produceFlags) mayBatch(ctx context.Context, m client.Message) bool {
-	if info, err := os.Stat(f.file); err != nil || !info.Mode().IsRegular() || f.file == "-" {
-		return false
-	}
 	if f.delayLevel > 0 || f.delay > 0 || f.deliverAt != "" || strings.HasPrefix(m.Topic, "%") {
 		return false
 	}
@@ -88,14 +83,21 @@ func (f *produceFlags) isPlainTopic(ctx context.Context, topic string) bool {
 	return err == nil
 }
 
+// send sends lines that were read together.
+func (s *lineSender) send(ctx context.Context, texts []string) {
+	for _, text := range texts {
+		if !s.stopped {
+			s.add(ctx, text)
+		}
+	}
+	s.flush(ctx)
+}
+
 // add sends a line, or keeps it for a batch.
 func (s *lineSender) add(ctx context.Context, text string) {
 	m, err := s.flags.messageOf(s.template, text)
 	if err == nil && len(text) < batchedBytes && s.streak >= singlesFirst && s.mayBatch() {
 		s.pending = append(s.pending, &m)
-		if len(s.pending) == pendingLines {
-			s.flush(ctx)
-		}
 		return
 	}
 	s.flush(ctx)

@@ -24,6 +24,11 @@ const MaxLine = 4<<20 + 64<<10
 // errLongLine is the error for a line above MaxLine. Reading continues after that line.
 var errLongLine = fmt.Errorf("the line has more than %d MiB, which is too much for a message: split it", MaxLine>>20)
 
+// inputWarning is a remark about the input, in the place of an error. Reading continues after it.
+type inputWarning string
+
+func (w inputWarning) Error() string { return string(w) }
+
 // bodies returns the bodies of the messages. The caller must call done after the last one.
 func (f *produceFlags) bodies(cmd *cobra.Command, args []string) (texts iter.Seq2[string, error], done func(), err error) {
 	if len(args) > 0 {
@@ -51,7 +56,7 @@ func (f *produceFlags) bodies(cmd *cobra.Command, args []string) (texts iter.Seq
 	if f.whole {
 		return wholeText(in), done, nil
 	}
-	return lines(in, cmd.ErrOrStderr()), done, nil
+	return lines(in), done, nil
 }
 
 func wholeText(in io.Reader) iter.Seq2[string, error] {
@@ -65,9 +70,9 @@ func wholeText(in io.Reader) iter.Seq2[string, error] {
 }
 
 // lines returns the lines that are not empty. CR alone ends no line, because some formats, such as HL7, have it within a message.
-func lines(in io.Reader, warnings io.Writer) iter.Seq2[string, error] {
+func lines(in io.Reader) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
-		warn := func(text string) { _, _ = render.Fprintln(warnings, "goddard: "+text) }
+		warn := func(text string) bool { return yield("", inputWarning(text)) }
 		r := bufio.NewReader(textfile.NewReader(in))
 		found, warnedOfNUL := false, false
 		for number := 1; ; number++ {
@@ -86,7 +91,9 @@ func lines(in io.Reader, warnings io.Writer) iter.Seq2[string, error] {
 			}
 			if !warnedOfNUL && strings.Contains(text, "\x00") {
 				warnedOfNUL = true
-				warn(fmt.Sprintf("line %d has NUL bytes and is sent as it is: convert text to UTF-8, or use --whole for binary data", number))
+				if !warn(fmt.Sprintf("line %d has NUL bytes and is sent as it is: convert text to UTF-8, or use --whole for binary data", number)) {
+					return
+				}
 			}
 			if found = true; !yield(text, nil) {
 				return
@@ -94,6 +101,7 @@ func lines(in io.Reader, warnings io.Writer) iter.Seq2[string, error] {
 			if number == 1 && strings.Contains(strings.TrimRight(text, "\r"), "\r") {
 				if _, err := r.Peek(1); errors.Is(err, io.EOF) {
 					warn("the input is one message, because CR alone ends no line: save it with LF or CRLF, or use --whole")
+					return
 				}
 			}
 		}

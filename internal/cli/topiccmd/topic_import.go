@@ -19,6 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/messagefile"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
+	"github.com/goddard-mq/goddard/internal/parallel"
 )
 
 // importFlags holds the flags of the command topic import.
@@ -122,19 +123,16 @@ func (f *importFlags) run(cmd *cobra.Command, topic string) error {
 }
 
 // messages iterates over the messages that the flags select, as messagefile.Read does. Dead letters of a group can come from several topics,
-// so messages of a second topic are an error unless --source names it. The iteration also ends with ctx while a pipe delivers nothing.
-func (f *importFlags) messages(ctx context.Context, in io.Reader) iter.Seq2[*messagefile.Message, error] {
+// so messages of a second topic are an error unless --source names it.
+func (f *importFlags) messages(in io.Reader) iter.Seq2[*messagefile.Message, error] {
 	return func(yield func(*messagefile.Message, error) bool) {
 		first, from, newest := "", f.fromLine, messagefile.Newest{}
 		if f.outdated = 0; f.compacted { // the lines that are imported already can have newer values
 			from = 1
 		}
-		for m, err := range messagefile.Read(readerUntil(ctx, in), from) {
+		for m, err := range messagefile.Read(in, from) {
 			bad, isBad := errors.AsType[*messagefile.LineError](err)
 			switch {
-			case ctx.Err() != nil:
-				yield(nil, errors.New("interrupted"))
-				return
 			case isBad && bad.Line < f.fromLine:
 				continue
 			case err != nil:
@@ -166,15 +164,17 @@ func (f *importFlags) messages(ctx context.Context, in io.Reader) iter.Seq2[*mes
 	}
 }
 
-// readerUntil returns a reader of in that fails when ctx ends. A read of in that blocks then is abandoned.
-func readerUntil(ctx context.Context, in io.Reader) io.Reader {
-	r, w := io.Pipe()
-	context.AfterFunc(ctx, func() { _ = w.CloseWithError(ctx.Err()) })
-	go func() {
-		_, err := io.Copy(w, in)
-		_ = w.CloseWithError(err)
-	}()
-	return r
+// readAhead is like messages, but yields all messages that are ready together. It also ends with ctx while a pipe delivers nothing.
+func (f *importFlags) readAhead(ctx context.Context, in io.Reader) iter.Seq2[[]*messagefile.Message, error] {
+	return parallel.ReadAhead(ctx, f.messages(in), func(m *messagefile.Message) int { return m.Bytes })
+}
+
+// interruption names the end of a context as users know it, and returns other errors unchanged.
+func interruption(err error) error {
+	if errors.Is(err, context.Canceled) {
+		return errors.New("interrupted")
+	}
+	return err
 }
 
 // checkFile returns an error if in is a regular file with bad lines. It leaves the position of the file unchanged.
@@ -203,35 +203,53 @@ func (f *importFlags) checkFile(cmd *cobra.Command, importer *messageadmin.Impor
 
 // check counts messages and bad lines, and names the first bad lines.
 func (f *importFlags) check(cmd *cobra.Command, importer *messageadmin.Importer, in io.Reader) (good, bad int64, err error) {
-	for m, err := range f.messages(cmd.Context(), in) {
-		if err == nil {
-			if fault := importer.Check(cmd.Context(), m); fault != nil {
-				err = &messagefile.LineError{Line: m.Line, Err: fault}
-			}
-		}
-		if err == nil {
-			good++
-		} else if !errors.As(err, new(*messagefile.LineError)) {
-			return good, bad, err
-		} else if bad++; bad <= maxNamedLines {
+	name := func(err error) {
+		if bad++; bad <= maxNamedLines {
 			cmd.PrintErrln(err)
+		}
+	}
+	for msgs, err := range f.readAhead(cmd.Context(), in) {
+		if errors.As(err, new(*messagefile.LineError)) {
+			name(err)
+		} else if err != nil {
+			return good, bad, interruption(err)
+		}
+		for _, m := range msgs {
+			if fault := importer.Check(cmd.Context(), m); fault != nil {
+				name(&messagefile.LineError{Line: m.Line, Err: fault})
+			} else {
+				good++
+			}
 		}
 	}
 	return good, bad, nil
 }
 
-func (f *importFlags) send(cmd *cobra.Command, importer *messageadmin.Importer, in io.Reader, result *importResult) error {
-	next, shown := f.fromLine, time.Now() // next is the first line that was not handled
-	for m, err := range f.messages(cmd.Context(), in) {
-		confirmed := false
-		if err == nil {
-			next = m.Line
-			if confirmed, err = importer.Send(cmd.Context(), m); errors.Is(err, messageadmin.ErrRefused) {
-				err = &messagefile.LineError{Line: m.Line, Err: err}
-			} else if err != nil {
-				err = fmt.Errorf("send line %d: %w", m.Line, f.Explain(err))
+// results sends the messages, and yields the result of each, and the errors of the input. The latter have the line 0.
+func (f *importFlags) results(ctx context.Context, importer *messageadmin.Importer, in io.Reader) iter.Seq2[messageadmin.Imported, error] {
+	return func(yield func(messageadmin.Imported, error) bool) {
+		for msgs, err := range f.readAhead(ctx, in) {
+			if err != nil && !yield(messageadmin.Imported{}, err) {
+				return
+			}
+			for sent, err := range importer.Send(ctx, msgs) {
+				if errors.Is(err, messageadmin.ErrRefused) {
+					err = &messagefile.LineError{Line: sent.Line, Err: err}
+				} else if err != nil {
+					err = fmt.Errorf("send line %d: %w", sent.Line, f.Explain(err))
+				}
+				if !yield(sent, err) {
+					return
+				}
 			}
 		}
+	}
+}
+
+func (f *importFlags) send(cmd *cobra.Command, importer *messageadmin.Importer, in io.Reader, result *importResult) error {
+	next, shown := f.fromLine, time.Now() // next is the first line that was not handled
+	for sent, err := range f.results(cmd.Context(), importer, in) {
+		next = max(next, sent.Line)
 		bad, isBad := errors.AsType[*messagefile.LineError](err)
 		if isBad {
 			next = bad.Line
@@ -241,8 +259,8 @@ func (f *importFlags) send(cmd *cobra.Command, importer *messageadmin.Importer, 
 			cmd.PrintErrln(err)
 			result.BadLines++
 		case err != nil:
-			return fmt.Errorf("%w\nImported %s. Continue with --from-line %d", err, render.Counted(result.Imported, "message"), next)
-		case !confirmed:
+			return fmt.Errorf("%w\nImported %s. Continue with --from-line %d", interruption(err), render.Counted(result.Imported, "message"), next)
+		case !sent.Confirmed:
 			result.Unconfirmed++
 			fallthrough
 		default:

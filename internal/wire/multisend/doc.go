@@ -16,6 +16,9 @@
 // A broker can still decline a merged request, or one message in it, with the code [Declined]. A declined message is
 // not stored. The client sends it again in an ordinary request.
 //
+// A series is a merged request whose messages depend on each other: the broker stores them in their order, and declines
+// all that follow the first one that it refuses. Commands that copy messages send series, without waiting for an offer.
+//
 // The header of a merged request names the topic and the broker group in the same fields as an ordinary send. So a
 // server can check access rights, or forward the request to the right broker, without decoding the body. The signature
 // of a request covers both the header and the body.

@@ -46,7 +46,7 @@ func TestRequestLimits(t *testing.T) {
 		"one byte more":      {encode(Message{Body: make([]byte, MaxBytes-messageHead+1)}), "at most 245760"},
 		"no body":            {nil, "at least one message"},
 		"no message":         {[]byte{version}, "at least one message"},
-		"another version":    {append([]byte{2}, encode(example)[1:]...), "the byte 1"},
+		"another version":    {append([]byte{3}, encode(example)[1:]...), "the byte 1"},
 		"an incomplete head": {append(encode(example), 0), "message 1 is incomplete"},
 		"an incomplete body": {encode(example)[:example.Size()], "message 0 is longer"},
 		"lengths of 4 GiB":   {append([]byte{version}, bytes.Repeat([]byte{0xff}, 40)...), "message 0 is longer"},

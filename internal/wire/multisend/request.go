@@ -102,6 +102,8 @@ const (
 	// version is the first byte of a request's body. No topic name contains this byte. A signature covers the topic
 	// and the body without a separator, so this keeps anybody from moving bytes between the two.
 	version = 1
+	// seriesVersion takes the place of version in a series. A broker that does not know series refuses the request.
+	seriesVersion = 2
 	// messageHead is the size of an encoded message without its properties and its body, in bytes.
 	messageHead = 28
 )
@@ -116,7 +118,8 @@ var multiDispatch = []byte(message.PropMultiDispatch)
 func (m *Message) Mergeable() bool { return !bytes.Contains(m.Properties, multiDispatch) }
 
 // MergeableTopic reports whether messages for a topic may be merged. Those for a retry topic or a dead-letter topic may
-// not, because their properties name an original topic, to which the sender needs a right as well.
+// not, because their properties name an original topic, to which the sender needs a right as well. Access control reads
+// the properties only of a series, which may therefore go to any topic.
 func MergeableTopic(topic string) bool {
 	return !strings.HasPrefix(topic, protocol.RetryPrefix) && !strings.HasPrefix(topic, protocol.DeadLetterPrefix)
 }
@@ -142,11 +145,17 @@ func AppendMessage(body []byte, m *Message) []byte {
 	return append(body, m.Body...)
 }
 
+// NewSeries returns the beginning of the body of a series, to which AppendMessage adds the messages.
+func NewSeries() []byte { return []byte{seriesVersion} }
+
+// IsSeries reports whether the body of a request is a series.
+func IsSeries(body []byte) bool { return len(body) > 0 && body[0] == seriesVersion }
+
 // DecodeMessages appends the messages in the body of a request to dst. Their slices point into body. It returns an
 // error if the body is malformed, has no message, or exceeds MaxMessages or MaxBytes.
 func DecodeMessages(dst []Message, body []byte) ([]Message, error) {
-	if len(body) < 2 || body[0] != version {
-		return dst, fmt.Errorf("the body must be the byte %d, followed by at least one message", version)
+	if len(body) < 2 || (body[0] != version && !IsSeries(body)) {
+		return dst, fmt.Errorf("the body must be the byte %d or %d, followed by at least one message", version, seriesVersion)
 	}
 	rest := body[1:]
 	if len(rest) > MaxBytes {

@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -445,6 +446,39 @@ func TestResendGoesOn(t *testing.T) {
 	slices.Sort(got)
 	if want := []string{"a0", "a1", "a2", "a3", "b0"}; !slices.Equal(got, want) {
 		t.Errorf("copies %v, want each once", got)
+	}
+}
+
+// A report that fails ends the job, but the messages that shared a request with its message have been sent.
+func TestLongResendKeepsItsOrderAndGoesOnExactly(t *testing.T) {
+	t.Parallel()
+	g := newGraves(t, 1)
+	var want []string
+	for i := range 70 {
+		want = append(want, fmt.Sprintf("%02d", i))
+		g.bury(0, want[i], nil)
+	}
+	d := g.dead(70)
+	summary, err := messageadmin.Resend(t.Context(), g.Conn, g.job(d, messageadmin.Selection{}), func(r messageadmin.Resent) error {
+		if r.QueueOffset == 20 {
+			return io.ErrClosedPipe
+		}
+		return nil
+	})
+	if !errors.Is(err, io.ErrClosedPipe) || summary.Sent <= 21 || summary.Next[0].Offset != int64(summary.Sent) {
+		t.Fatalf("%+v, %v", summary, err)
+	}
+	rest, err := messageadmin.Resend(t.Context(), g.Conn, g.job(d, messageadmin.Selection{}), func(r messageadmin.Resent) error {
+		if r.To.Offset != r.QueueOffset {
+			t.Errorf("the copy of %s is at %s", r.Place(), r.To)
+		}
+		return nil
+	})
+	if err != nil || rest.Skipped != summary.Sent {
+		t.Errorf("%+v, %v", rest, err)
+	}
+	if got := contents(g.all("%RETRY%G")); !slices.Equal(got, want) {
+		t.Errorf("copies %v", got)
 	}
 }
 

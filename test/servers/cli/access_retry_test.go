@@ -15,6 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/multisend"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -144,4 +145,22 @@ func TestRightsForDeadLetters(t *testing.T) {
 		}
 	}
 	g.expect(g.admin, "acl grant reader --consume orders", true, "also needs --group")
+}
+
+func TestSeriesNeedsTheRightToEachOrigin(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t, "--auth")
+	g.do("topic create orders salaries -q 1")
+	clerk := dialAs(t, g.says["broker"], g.keys("acl grant clerk --consume orders --group billing"))
+	for last, refused := range map[string]bool{"orders": false, "salaries": true} {
+		req := &remoting.Command{Code: protocol.SendMessages, Body: multisend.NewSeries()}
+		req.Fields.Add(multisend.FieldTopic, "%RETRY%billing")
+		for _, origin := range []string{"orders", last} {
+			properties := message.AppendProperty(nil, message.PropRetryTopic, origin)
+			req.Body = multisend.AppendMessage(req.Body, &multisend.Message{Properties: properties, Body: []byte("m")})
+		}
+		if resp := clerk.call(req); refusedByGate(resp) != refused {
+			t.Errorf("a series that ends with a message of %s: %d %s", last, resp.Code, resp.Remark)
+		}
+	}
 }

@@ -10,10 +10,12 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
+	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/cli/messagecmd"
 	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/testcluster"
@@ -51,5 +53,38 @@ func TestImportOfDeadLetters(t *testing.T) {
 		if diff := cmp.Diff(want, got, cmpopts.SortSlices(func(a, b string) bool { return a < b })); diff != "" {
 			t.Errorf("%s: %s", args, diff)
 		}
+	}
+}
+
+func TestLongImportStopsAndContinuesExactly(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, testcluster.Config{Broker: func(c *broker.Config) { c.Store.MaxMessageBytes = 1000 }})
+	must(t, c, "", "topic", "create", "t", "--queues", "2")
+	var in strings.Builder
+	for i := range 300 {
+		body := fmt.Sprint(i)
+		if i == 200 {
+			body = strings.Repeat("x", 1001)
+		}
+		fmt.Fprintf(&in, `{"queue":%d,"body":%q,"bornAt":"@%d"}`+"\n", i%2, body, 1_700_000_000+i)
+	}
+	s := run(t, c, in.String(), "topic", "import", "t")
+	if !strings.Contains(s.err, "Imported 200 messages. Continue with --from-line 201") || len(exportedLines(t, c, "t")) != 200 {
+		t.Fatalf("%+v", s)
+	}
+	must(t, c, in.String(), "topic", "import", "t", "--from-line", "202")
+	var got, want []string
+	for _, m := range exportedLines(t, c, "t") {
+		got = append(got, *m.Body+" "+m.BornAt)
+	}
+	for queue := range 2 {
+		for i := queue; i < 300; i += 2 {
+			if i != 200 {
+				want = append(want, fmt.Sprint(i, " ", render.MomentJSON(time.Unix(int64(1_700_000_000+i), 0))))
+			}
+		}
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Error(diff)
 	}
 }

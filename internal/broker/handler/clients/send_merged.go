@@ -7,7 +7,7 @@
 //
 // The handler never blocks. If a message would have to wait, for example for the creation of its topic, the handler
 // does not store it, and answers with the code multisend.Declined. The client then sends that message again in a
-// separate request.
+// separate request. Only a series may block, so it runs on the send pool.
 
 package clients
 
@@ -51,15 +51,27 @@ type MergedHandler struct {
 
 var mergedRequests = sync.Pool{New: func() any { return new(produce.MergedRequest) }}
 
-// Serve serves protocol.SendMessages.
-func (h *MergedHandler) Serve(x *remoting.Exchange) (*remoting.Command, error) {
+// ServeInline serves protocol.SendMessages on the goroutine that read it. For a series, it returns router.ErrWouldBlock.
+func (h *MergedHandler) ServeInline(x *remoting.Exchange) (*remoting.Command, error) {
+	if multisend.IsSeries(x.Request.Body) {
+		return nil, router.ErrWouldBlock
+	}
+	return h.serve(x, true)
+}
+
+// ServeOnPool serves protocol.SendMessages on a goroutine that may block.
+func (h *MergedHandler) ServeOnPool(x *remoting.Exchange) (*remoting.Command, error) {
+	return h.serve(x, false)
+}
+
+func (h *MergedHandler) serve(x *remoting.Exchange, inline bool) (*remoting.Command, error) {
 	req := mergedRequests.Get().(*produce.MergedRequest)
 	defer func() {
 		clear(req.Messages)
 		*req = produce.MergedRequest{Messages: req.Messages[:0]}
 		mergedRequests.Put(req)
 	}()
-	if err := decodeMerged(req, x); err != nil {
+	if err := decodeMerged(req, x, inline); err != nil {
 		return nil, err
 	}
 	req.Addr = h.Gate.BornHost(x)
@@ -84,12 +96,13 @@ func (h *MergedHandler) Serve(x *remoting.Exchange) (*remoting.Command, error) {
 }
 
 // decodeMerged decodes the request in x into req. The byte slices of req point into the buffer of x.
-func decodeMerged(req *produce.MergedRequest, x *remoting.Exchange) error {
+func decodeMerged(req *produce.MergedRequest, x *remoting.Exchange, inline bool) error {
 	if x.Request.IsOneway() {
 		return protocol.Errorf(protocol.InvalidParameter,
 			"SEND_MESSAGES cannot be a oneway request, because the broker may decline messages")
 	}
-	req.Origin = originOf(x, true)
+	req.Origin = originOf(x, inline)
+	req.Series = multisend.IsSeries(x.Request.Body)
 	err := req.Decode(x.Request.Fields)
 	if err == nil {
 		req.Messages, err = multisend.DecodeMessages(req.Messages, x.Request.Body)

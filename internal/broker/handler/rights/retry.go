@@ -14,6 +14,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/multisend"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -42,6 +43,29 @@ func needOrigin(n needs, topics *topic.Table, req *remoting.Command, topicField,
 		return
 	}
 	properties, _ := req.Fields.Get(propertiesField)
+	needOriginOf(n, topics, sentTo, properties)
+	if batch, _ := req.Fields.Get(batchField); bytes.EqualFold(batch, []byte("true")) && bytes.Contains(req.Body, []byte(message.PropRetryTopic)) {
+		n.topic("")
+	}
+}
+
+// NeedMerged builds the access check for a merged send. Only a series can go to a retry or dead-letter topic.
+func NeedMerged(topics *topic.Table) func(*auth.Check, auth.Actions, *remoting.Command) {
+	return func(k *auth.Check, actions auth.Actions, req *remoting.Command) {
+		router.NeedFields(k, actions, auth.Topic, req, multisend.FieldTopic)
+		sentTo, _ := req.Fields.Get(multisend.FieldTopic)
+		if !multisend.IsSeries(req.Body) || multisend.MergeableTopic(string(sentTo)) {
+			return
+		}
+		messages, _ := multisend.DecodeMessages(nil, req.Body) // The handler refuses a malformed body.
+		for _, m := range messages {
+			needOriginOf(needs{k, auth.Pub | auth.Sub}, topics, sentTo, m.Properties)
+		}
+	}
+}
+
+// needOriginOf is needOrigin for the properties of one message.
+func needOriginOf(n needs, topics *topic.Table, sentTo, properties []byte) {
 	message.EachProperty(properties, func(name, value []byte) bool {
 		switch string(name) {
 		case message.PropRetryTopic:
@@ -53,7 +77,4 @@ func needOrigin(n needs, topics *topic.Table, req *remoting.Command, topicField,
 		}
 		return true
 	})
-	if batch, _ := req.Fields.Get(batchField); bytes.EqualFold(batch, []byte("true")) && bytes.Contains(req.Body, []byte(message.PropRetryTopic)) {
-		n.topic("")
-	}
 }
