@@ -248,12 +248,12 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.addClientState,
 		b.openPurges,
 		b.createClosingQueues,
+		b.createCoordinator,
 		// startRole must come after all steps that add a table, such as the topics, to b.state. The log contains
 		// changes to these tables, and startRole applies those changes.
 		b.startRole,
 		b.saveName,
 		b.openScrubber,
-		b.createCoordinator,
 		b.createParts,
 		b.connectHolds,
 		b.createLossGuard,

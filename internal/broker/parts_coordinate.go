@@ -7,7 +7,8 @@ package broker
 
 import (
 	"context"
-	"fmt"
+	"errors"
+	"path/filepath"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/consume/coordinate"
@@ -24,18 +25,9 @@ import (
 func (b *Broker) createCoordinator(_ context.Context, d *Deps) error {
 	id := b.cfg.Load().Identity
 	h := &clients.CoordinatedHandler{State: b.state, Background: b.background}
-	leads := func() error {
-		if refusal := b.refusal(); refusal != nil {
-			return protocol.Errorf(protocol.ServiceNotAvailable, "%s", refusal.Remark)
-		}
-		if !b.role.Leads() {
-			return role.ErrFollower
-		}
-		if b.format.Finished() < dataformat.Full {
-			return protocol.Errorf(protocol.ServiceNotAvailable, "%v", dataformat.ErrNotFinished)
-		}
-		return nil
-	}
+	log := coordinatedLog{b}
+	storage := coordinate.Storage{Logger: b.log, FS: d.FS, Dir: filepath.Join(b.cfg.Load().Store.Root, "config"), Log: log}
+	saved, notes := coordinate.OpenSaved(storage), coordinate.OpenNotes(storage)
 	locator := &coordinator.Locator{Cluster: id.Cluster, Fetch: func(ctx context.Context) (*protocol.ClusterInfo, error) {
 		resp, err := response.Check(b.nameServers.Call(ctx, &remoting.Command{Code: protocol.GetBrokerClusterInfo}))
 		if err != nil {
@@ -49,35 +41,35 @@ func (b *Broker) createCoordinator(_ context.Context, d *Deps) error {
 		Background: b.background,
 		Broker:     id.Name,
 		Masters:    locator.Masters,
-		Refusal:    leads,
+		Refusal:    log.refusal,
 		Listed:     func(group string) bool { return b.members.Consumers(group) != nil },
-		Publish: func(ctx context.Context, broker, addr string, r *protocol.Roster) error {
-			switch {
-			case broker == id.Name:
-				return h.Rosters.Apply(r)
-			case addr == "":
-				return fmt.Errorf("%s has no master", broker)
-			}
-			_, err := response.Check(b.client.Call(ctx, addr, &remoting.Command{Code: protocol.PublishRoster, Body: javajson.Marshal(r, javajson.Bare)}))
-			return err
-		},
+		Peers:      coordinatedPeers{b},
+		Saved:      saved,
 	})
 	h.Rules = &coordinate.Rules{
 		Groups:   b.groups,
 		Members:  b.members,
 		HasQuota: b.rates.Limits,
-		Ready:    leads,
+		Ready:    log.refusal,
 		HasLanes: func(group string) bool {
 			family, _ := b.canary.Divider().Of(group)
 			return family != nil && len(family.Lanes) > 0
 		},
 	}
-	h.Rosters = &coordinate.Rosters{Broker: id.Name, Members: b.members, Rules: h.Rules, Coordinates: h.Coordinator.Has, HasHeld: b.cutover.HasHeld}
+	h.Rosters = &coordinate.Rosters{
+		Broker:      id.Name,
+		Members:     b.members,
+		Rules:       h.Rules,
+		Saved:       saved,
+		Coordinates: h.Coordinator.Has,
+		HasHeld:     b.cutover.HasHeld,
+	}
 	h.Offsets = &coordinate.Offsets{
 		Rules:       h.Rules,
 		Rosters:     h.Rosters,
 		Topics:      b.topics,
 		Table:       b.offsets,
+		Notes:       notes,
 		QueueRange:  b.store.QueueRange,
 		Start:       b.newQueues.StartOffset,
 		NoteFetch:   b.cutover.NoteFetch,
@@ -85,7 +77,90 @@ func (b *Broker) createCoordinator(_ context.Context, d *Deps) error {
 		Now:         d.Clock.Now,
 	}
 	b.coordinated = h
+
+	groups := saved.Component()
+	apply := groups.Apply
+	groups.Apply = func(change []byte, physicalOffset int64) error {
+		if b.mirrors() { // The reason is that of unlessMirror.
+			return nil
+		}
+		return apply(change, physicalOffset)
+	}
+	groups.Restore = b.unlessMirror(groups.Restore)
+	groups.Run = h.Coordinator.Run
+	b.state.Add(groups, notes.Component())
 	return nil
+}
+
+// coordinatedLog implements coordinate.Log.
+type coordinatedLog struct{ b *Broker }
+
+// refusal returns why the broker serves no coordinated group now, or nil.
+func (l coordinatedLog) refusal() error {
+	if refusal := l.b.refusal(); refusal != nil {
+		return protocol.Errorf(protocol.ServiceNotAvailable, "%s", refusal.Remark)
+	}
+	if !l.b.role.Leads() {
+		return role.ErrFollower
+	}
+	if l.b.format.Finished() < dataformat.Full {
+		return protocol.Errorf(protocol.ServiceNotAvailable, "%v", dataformat.ErrNotFinished)
+	}
+	return nil
+}
+
+func (l coordinatedLog) Finished() bool { return l.b.format.Finished() >= dataformat.V10 }
+
+func (l coordinatedLog) Start() error {
+	if err := l.refusal(); err != nil {
+		return err
+	}
+	if err := l.b.format.Require(dataformat.V10); err != nil {
+		return err
+	}
+	return l.b.state.StartRecording()
+}
+
+func (l coordinatedLog) Record(kind string, change []byte) {
+	if l.b.format.Allows(dataformat.V10) && l.refusal() == nil {
+		l.b.state.Record(kind, change)
+	}
+}
+
+func (l coordinatedLog) Wait() error {
+	done := make(chan error, 1)
+	l.b.state.WhenCommitted(func(err error) { done <- err })
+	return <-done
+}
+
+// coordinatedPeers implements coordinate.Peers.
+type coordinatedPeers struct{ b *Broker }
+
+func (p coordinatedPeers) Publish(ctx context.Context, broker, addr string, r *protocol.Roster) (*protocol.RosterReceipt, error) {
+	if rosters := p.b.coordinated.Rosters; broker == rosters.Broker {
+		return rosters.Apply(r)
+	}
+	receipt := new(protocol.RosterReceipt)
+	return receipt, p.ask(ctx, addr, protocol.PublishRoster, r, receipt)
+}
+
+func (p coordinatedPeers) Saved(ctx context.Context, addr, group string) (*protocol.SavedGroup, error) {
+	saved := new(protocol.SavedGroup)
+	if err := p.ask(ctx, addr, protocol.GetSavedGroup, &protocol.GroupMember{Group: group}, saved); err != nil {
+		return nil, err
+	}
+	return saved, nil
+}
+
+func (p coordinatedPeers) ask(ctx context.Context, addr string, code int32, body, result any) error {
+	if addr == "" {
+		return errors.New("the broker group has no master")
+	}
+	resp, err := response.Check(p.b.client.Call(ctx, addr, &remoting.Command{Code: code, Body: javajson.Marshal(body, javajson.Bare)}))
+	if err != nil {
+		return err
+	}
+	return javajson.Unmarshal(resp.Body, result)
 }
 
 // coordinatedRoutes returns the routes of coordinated groups. Only servers send these requests, after they have checked
@@ -100,6 +175,7 @@ func (b *Broker) coordinatedRoutes() []router.Route {
 		{Code: protocol.GroupHeartbeat, Name: "group heartbeat", Access: access, Handle: h.Heartbeat, Pool: pool},
 		{Code: protocol.LeaveGroup, Name: "leave group", Access: access, Handle: h.Leave, Pool: pool},
 		{Code: protocol.PublishRoster, Name: "publish roster", Access: access, Handle: h.Publish, Pool: pool},
+		{Code: protocol.GetSavedGroup, Name: "get saved group", Access: access, Handle: h.Saved, Pool: pool},
 		{Code: protocol.CommitOffsets, Name: "commit offsets", Access: access, Handle: h.Commit, Pool: b.pools.Offset},
 		{Code: protocol.FetchOffsets, Name: "fetch offsets", Access: access, Handle: h.Fetch, Pool: b.pools.Offset},
 		{Code: protocol.DescribeCoordinatedGroup, Name: "describe coordinated group", Access: view, Handle: h.Describe, Pool: pool},

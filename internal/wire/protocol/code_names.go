@@ -264,6 +264,7 @@ var requestNames = map[int32]string{
 	CommitOffsets:                        "COMMIT_OFFSETS",
 	FetchOffsets:                         "FETCH_OFFSETS",
 	PublishRoster:                        "PUBLISH_ROSTER",
+	GetSavedGroup:                        "GET_SAVED_GROUP",
 	DeliverTimer:                         "DELIVER_TIMER",
 	CancelTimer:                          "CANCEL_TIMER",
 	QueryAllTopics:                       "QUERY_ALL_TOPICS",

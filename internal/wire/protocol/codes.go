@@ -222,6 +222,7 @@ const (
 	CommitOffsets                        int32 = 902426 // sent from Kafka endpoint to broker (Goddard only)
 	FetchOffsets                         int32 = 902427 // sent from Kafka endpoint to broker (Goddard only)
 	PublishRoster                        int32 = 902428 // sent from broker to another group's master (Goddard only)
+	GetSavedGroup                        int32 = 902429 // sent from broker to another group's master (Goddard only)
 	GetResends                           int32 = 900113 // sent from admin to broker (Goddard only)
 	AddResends                           int32 = 900114 // sent from admin to broker (Goddard only)
 	ClaimResend                          int32 = 902160 // sent from admin to broker (Goddard only)

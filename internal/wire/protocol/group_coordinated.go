@@ -120,8 +120,8 @@ type CoordinatedGroups struct {
 	Groups []CoordinatedGroup `json:"groups"`
 }
 
-// Roster is the body of PUBLISH_ROSTER, with which a coordinator tells each master who is in a group. The response is
-// SUBSCRIPTION_GROUP_NOT_EXIST if the master neither has nor creates the group.
+// Roster is the body of PUBLISH_ROSTER, with which a coordinator tells each master who is in a group. The response is a
+// RosterReceipt, or SUBSCRIPTION_GROUP_NOT_EXIST if the master neither has nor creates the group.
 type Roster struct {
 	Group       string `json:"group"`
 	Coordinator string `json:"coordinator"` // the name of its broker group
@@ -130,6 +130,33 @@ type Roster struct {
 	Version int64               `json:"version"`
 	Topics  []string            `json:"topics,omitempty"`
 	Members []CoordinatedMember `json:"members,omitempty"`
+	// SavedVersion is the SavedGroup.Version that the masters should have, or 0. Saved is set only for one that lacks it.
+	SavedVersion int64       `json:"savedVersion,omitempty"`
+	Saved        *SavedGroup `json:"saved,omitempty"`
+}
+
+// RosterReceipt is the response to PUBLISH_ROSTER.
+type RosterReceipt struct {
+	Lacks bool `json:"lacks,omitempty"` // the master asks for Roster.Saved
+}
+
+// SavedGroup has all that a new coordinator needs to continue a group. Without members, it says that the group has ended.
+// It is the response to GET_SAVED_GROUP, whose body is a GroupMember with only a group. It must not be modified.
+type SavedGroup struct {
+	// Version orders the states of a group, whichever coordinator has made them. It is 0 if the master has none.
+	Version    int64         `json:"version"`
+	Stable     bool          `json:"stable,omitempty"` // otherwise the members must divide their work anew
+	Generation int32         `json:"generation,omitempty"`
+	Protocol   string        `json:"protocol,omitempty"`
+	Leader     string        `json:"leader,omitempty"`
+	Members    []SavedMember `json:"members,omitempty"`
+}
+
+// SavedMember is a member of a SavedGroup.
+type SavedMember struct {
+	ID       string            `json:"id"`
+	Joined   *JoinGroupBody    `json:"joined"`
+	Assigned CoordinatedMember `json:"assigned"`
 }
 
 // GroupOffsets is the body of COMMIT_OFFSETS and FETCH_OFFSETS, and of their responses. It concerns one broker group.

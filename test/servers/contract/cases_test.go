@@ -395,6 +395,16 @@ var cases = []tableCase{{
 	change: joinGroup, kept: shows("true", hasMember),
 	except: map[trait]string{crashes: repeated, single: repeated, restores: otherClients, deletes: clientStays},
 }, {
+	table: "saved coordinated groups", alone: true,
+	change: joinCoordinated, kept: func(s *subject) { s.becomes("heartbeat", "SUCCESS", s.coordinatedHeartbeat) },
+	except: map[trait]string{promotes: otherClients, restores: otherClients, deletes: clientStays},
+}, {
+	table:  "notes of offsets",
+	change: commitNote, kept: shows("true", hasNote), gone: shows("false", hasNote),
+}, {
+	table: "notes of offsets", ofGroup: true,
+	change: commitNote, kept: shows("true", hasNote), gone: shows("false", hasNote),
+}, {
 	table: "filters of rolling deployments", alone: true,
 	change: beginDeployment, kept: shows("0", nextOfOldMember),
 	except: map[trait]string{promotes: otherClients, restores: otherClients, deletes: clientStays},

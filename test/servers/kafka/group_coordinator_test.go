@@ -93,7 +93,7 @@ func testAnyServerServesAMember(t *testing.T) {
 }
 
 // Each server is the coordinator of one of the groups.
-func TestGroupsSkipNothingInAFailover(t *testing.T) {
+func TestGroupsKeepTheirMembersInAFailover(t *testing.T) {
 	t.Parallel()
 	for name, fault := range map[string]func(s *site){
 		"killed":  func(s *site) { s.Servers[1].Kill() },
@@ -125,16 +125,10 @@ func TestGroupsSkipNothingInAFailover(t *testing.T) {
 						func(p kmsg.OffsetFetchResponseTopicPartition) bool { return p.Offset != 20 })
 				})
 			}
-			moved := 0
 			for _, m := range seats {
-				if w.heartbeat(m) != 0 {
-					moved++
-					w.commit(kerr.UnknownMemberID, m, "orders", "", 20, 20, 20, 20, 20, 20)
-				}
+				wantCode(t, "Heartbeat in "+m.group, w.heartbeat(m), nil)
 				w.wantCommitted(m.group, "orders", 1, 2, 3, 4, 5, 6)
-			}
-			if moved == 0 || moved == len(seats) {
-				t.Errorf("%d of %d members must join again", moved, len(seats))
+				w.commit(nil, m, "orders", "", 20, 20, 20, 20, 20, 20)
 			}
 		})
 	}
@@ -154,19 +148,71 @@ func testCoordinatorFollowsTheBrokerGroups(t *testing.T) {
 
 	flags := []string{"--nameserver", testsite.Host(0) + ":9876", "--set", "brokerName=broker-b", "--log-level", "info"}
 	added := s.Start(slices.Concat(serverArgs, flags)...)
-	s.await("the group has moved", func() bool { return first.heartbeat(before) == kerr.UnknownMemberID.Code && added.Printed(":9092") })
+	s.await("the group has moved", func() bool {
+		wantKept(t, first.heartbeat(before))
+		return added.Printed("a group continues") && added.Printed(":9092")
+	})
 	time.Sleep(2 * coordinator.Refresh)
-	after := s.dial(1).join(group, "", "orders")
-	first.commit(kerr.UnknownMemberID, before, "orders", "", 9)
-	first.commit(nil, after, "orders", "", 2)
+	first.commit(nil, before, "orders", "", 2)
+	after := s.dial(1).join(group, before.id, "orders")
 	if !added.Printed("have divided their work") {
 		t.Fatal("the new broker group does not coordinate")
 	}
 
 	added.Kill()
-	s.await("the group has moved back", func() bool { return first.heartbeat(after) == kerr.UnknownMemberID.Code })
-	first.commit(nil, first.join(group, "", "orders"), "orders", "", 3)
+	first.awaitHeartbeat(s, after)
+	first.commit(kerr.IllegalGeneration, before, "orders", "", 9)
+	first.commit(nil, after, "orders", "", 3)
 	first.wantCommitted(group, "orders", 3)
+}
+
+// wantKept fails for a response to a heartbeat after which a client would join again.
+func wantKept(t *testing.T, code int16) {
+	t.Helper()
+	if code != kerr.NotCoordinator.Code && code != kerr.CoordinatorNotAvailable.Code {
+		wantCode(t, "Heartbeat", code, nil)
+	}
+}
+
+// awaitHeartbeat waits until a coordinator accepts a member, which must not have to join again.
+func (w wire) awaitHeartbeat(s *site, m seat) {
+	w.t.Helper()
+	s.await("a coordinator responds", func() bool {
+		code := w.heartbeat(m)
+		wantKept(s.t, code)
+		return code == 0
+	})
+}
+
+func TestGroupsAndCommitsOutliveASingleServer(t *testing.T) {
+	t.Parallel()
+	for name, end := range map[string]func(*testsite.Server){
+		"killed":  func(server *testsite.Server) { server.Kill() },
+		"stopped": func(server *testsite.Server) { server.Stop() },
+	} {
+		virtual.Run(t, name, func(t *testing.T) {
+			s := single(t, "--data", t.TempDir())
+			s.run("topic create orders -q 1")
+			s.fill("orders", 1, 0, 5)
+			w := s.dial(0)
+			stays, leaves := w.join("stays", "", "orders"), w.join("leaves", "", "orders")
+			w.commit(nil, leaves, "orders", "", 4)
+			w.leave(leaves)
+			w.commit(nil, stays, "orders", "stream time", 3)
+
+			old := s.Servers[0]
+			end(old)
+			restarted := s.StartOn(old.Machine, old.Args...)
+			s.await("the server is ready again", func() bool { return restarted.Printed(":9092") })
+			w = s.dial(0)
+			w.awaitHeartbeat(s, stays)
+			wantCode(t, "Heartbeat after leaving", w.heartbeat(leaves), kerr.UnknownMemberID)
+			w.wantCommitted("leaves", "orders", 4)
+			if p := w.committed("stays", "orders", 1).Topics[0].Partitions[0]; p.Offset != 3 || *p.Metadata != "stream time" {
+				t.Errorf("the commit has become %d with %q", p.Offset, *p.Metadata)
+			}
+		})
+	}
 }
 
 func TestOffsetAtAStoppedBrokerGroupIsNotMissing(t *testing.T) {

@@ -19,8 +19,8 @@ import (
 const (
 	// gatherTime is how long a new group waits for members that start together.
 	gatherTime = 500 * time.Millisecond
-	// regatherTime replaces gatherTime if the group had members at another coordinator. They keep working until their next
-	// heartbeat, which comes within 3 s by default.
+	// regatherTime replaces gatherTime if the group had members that no master has saved. They keep working until their
+	// next heartbeat, which comes within 3 s by default.
 	regatherTime = 3500 * time.Millisecond
 	// promiseTime is how long a client may take to join with the id that it has asked for.
 	promiseTime = 30 * time.Second
@@ -36,6 +36,18 @@ func errFenced(instance string) error {
 	return protocol.ErrFencedInstance.Refuse("give each process its own instance id, and not %q", instance)
 }
 
+func errStillCoordinated(broker string) error {
+	return protocol.ErrNotCoordinator.Refuse("the master of %q still does", broker)
+}
+
+// Peers sends requests to masters. addr is "" while a broker group has none. The methods block.
+type Peers interface {
+	// Publish passes a roster to Rosters.Apply at the master of a broker group, which may be this one.
+	Publish(ctx context.Context, broker, addr string, r *protocol.Roster) (*protocol.RosterReceipt, error)
+	// Saved calls Coordinator.Saved at another master.
+	Saved(ctx context.Context, addr, group string) (*protocol.SavedGroup, error)
+}
+
 // Deps holds the dependencies of a Coordinator.
 type Deps struct {
 	Logger     *slog.Logger
@@ -47,8 +59,8 @@ type Deps struct {
 	Refusal func() error
 	// Listed reports whether this broker lists members of a group. It must not block.
 	Listed func(group string) bool
-	// Publish passes a roster to Rosters.Apply at the master of a broker group, which may be this one. It blocks.
-	Publish func(ctx context.Context, broker, addr string, r *protocol.Roster) error
+	Peers  Peers
+	Saved  *Saved
 }
 
 // Coordinator keeps the members of the groups that this broker coordinates. All methods may be called concurrently. They
@@ -97,7 +109,7 @@ func (c *Coordinator) Join(req *protocol.JoinGroupBody) (*protocol.JoinedGroup, 
 	if err := checkJoin(req); err != nil {
 		return nil, err
 	}
-	if err := c.responsible(req.Group); err != nil {
+	if err := c.resume(req.Group); err != nil {
 		return nil, err
 	}
 	if req.AsksForID && req.ID == "" && req.Instance == "" {
@@ -145,7 +157,7 @@ func (c *Coordinator) join(req *protocol.JoinGroupBody, hadMembers bool) (added 
 	case c.promised[p]:
 		delete(c.promised, p)
 	case g == nil:
-		return nil, nil, errUnknown
+		return nil, nil, c.errWithoutGroup(req.Group)
 	default:
 		m, err := g.sender(&req.GroupMember)
 		if err == nil {
@@ -154,9 +166,15 @@ func (c *Coordinator) join(req *protocol.JoinGroupBody, hadMembers bool) (added 
 		return nil, w, err
 	}
 	if g == nil {
-		if g, err = c.begin(req.Group, hadMembers); err != nil {
+		if g, err = c.begin(req.Group); err != nil {
 			return nil, nil, err
 		}
+		wait := gatherTime
+		if hadMembers {
+			wait = regatherTime
+		}
+		g.gathering = true
+		g.setDeadline(wait, g.endJoining)
 	}
 	w, err = g.add(id, req)
 	if len(g.members) == 0 {
@@ -165,17 +183,15 @@ func (c *Coordinator) join(req *protocol.JoinGroupBody, hadMembers bool) (added 
 	return g, w, err
 }
 
-// begin creates a group for its first member. The caller holds c.mu.
-func (c *Coordinator) begin(name string, hadMembers bool) (*group, error) {
+// begin creates a group, to which the caller adds members. The caller holds c.mu.
+func (c *Coordinator) begin(name string) (*group, error) {
 	if !c.d.Background.Begin() {
 		return nil, errStopping
 	}
-	g := &group{c: c, name: name, run: rand.Text(), phase: protocol.PhaseJoining, gathering: true, changed: make(chan struct{}, 1)}
-	wait := gatherTime
-	if hadMembers {
-		wait = regatherTime
+	g := &group{c: c, name: name, run: rand.Text(), phase: protocol.PhaseJoining, changed: make(chan struct{}, 1)}
+	if old := c.d.Saved.table.get(name); old != nil {
+		g.lastSaved = old.Version
 	}
-	g.setDeadline(wait, g.endJoining)
 	c.groups[name] = g
 	go func() {
 		defer c.d.Background.Done()
@@ -185,31 +201,40 @@ func (c *Coordinator) begin(name string, hadMembers bool) (*group, error) {
 }
 
 // with calls use with a group while c.mu is held. It may block if the group has no members here.
-func (c *Coordinator) with(name string, use func(*group) error) (err error) {
+func (c *Coordinator) with(name string, use func(*group) error) error {
 	if err := c.d.Refusal(); err != nil {
 		return protocol.ErrNotCoordinator.Refuse("%v", err)
 	}
+	if !c.Has(name) {
+		if err := c.resume(name); err != nil {
+			return err
+		}
+	}
 	c.mu.Lock()
-	g := c.groups[name]
-	if g != nil {
-		err = use(g)
+	defer c.mu.Unlock()
+	if g := c.groups[name]; g != nil {
+		return use(g)
 	}
-	c.mu.Unlock()
-	if g != nil {
-		return err
-	}
-	if err := c.responsible(name); err != nil {
-		return err
+	return c.errWithoutGroup(name)
+}
+
+// errWithoutGroup returns the response to a member whose group is not here. If the group has just been given up, the
+// member must keep its place. The caller holds c.mu.
+func (c *Coordinator) errWithoutGroup(name string) error {
+	if saved := c.d.Saved.table.get(name); saved != nil && len(saved.Members) > 0 {
+		return protocol.ErrNotCoordinator.Refuse("the group moves")
 	}
 	return errUnknown
 }
 
-// Sync returns the assignment of a member. It blocks until the leader has sent the assignments.
+// Sync returns the assignment of a member. It blocks until the leader has sent the assignments, and the masters have saved them.
 func (c *Coordinator) Sync(req *protocol.SyncGroupBody) (*protocol.CoordinatedGroup, error) {
 	var w waiter[protocol.CoordinatedGroup]
+	var synced *group
 	err := c.with(req.Group, func(g *group) error {
 		m, err := g.current(&req.GroupMember)
 		if err == nil {
+			synced = g
 			w, err = g.sync(m, req.Assignments)
 		}
 		return err
@@ -217,7 +242,11 @@ func (c *Coordinator) Sync(req *protocol.SyncGroupBody) (*protocol.CoordinatedGr
 	if err != nil {
 		return nil, err
 	}
-	return w.wait()
+	own, err := w.wait()
+	if err == nil {
+		err = synced.publish(false)
+	}
+	return own, err
 }
 
 // Heartbeat renews the session of a member. The error says if it has to join again or, with from.Commits, if it must not

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
+	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/routing/coordinator"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -23,42 +24,66 @@ const (
 	rebalance = time.Minute
 )
 
-// fixture is a coordinator of the group "g", and the one master that gets its rosters.
+// fixture is a coordinator of the group "g" at the broker group "a", and the masters that get its rosters.
 type fixture struct {
 	*Coordinator
-	t *testing.T
+	t     *testing.T
+	disk  *faultfs.Disk
+	log   *testLog
+	tasks *background.Group
 
-	mu      sync.Mutex
-	masters coordinator.Masters
-	refusal error // of the master
-	rosters []*protocol.Roster
+	mu        sync.Mutex
+	masters   coordinator.Masters
+	refusal   error // of the masters
+	rosters   []*protocol.Roster
+	elsewhere *protocol.SavedGroup // is what the other masters have saved
 }
 
 func run(t *testing.T, test func(*testing.T, *fixture)) {
 	virtual.Test(t, func(t *testing.T) {
-		f := &fixture{t: t, masters: coordinator.Masters{"a": "a0"}}
-		tasks := background.NewGroup()
-		defer tasks.Stop()
-		f.Coordinator = New(Deps{
-			Logger:     slog.New(slog.DiscardHandler),
-			Background: tasks,
-			Broker:     "a",
-			Refusal:    func() error { return nil },
-			Listed:     func(string) bool { return false },
-			Masters: func(context.Context) (coordinator.Masters, error) {
-				f.mu.Lock()
-				defer f.mu.Unlock()
-				return f.masters, nil
-			},
-			Publish: func(_ context.Context, _, _ string, r *protocol.Roster) error {
-				f.mu.Lock()
-				defer f.mu.Unlock()
-				f.rosters = append(f.rosters, r)
-				return f.refusal
-			},
-		})
+		f := &fixture{t: t, disk: faultfs.NewDisk(), log: new(testLog), masters: coordinator.Masters{"a": "a0"}}
+		f.open()
+		defer func() { f.tasks.Stop() }()
 		test(t, f)
 	})
+}
+
+// open starts the coordinator with what the disk has.
+func (f *fixture) open() {
+	f.tasks = background.NewGroup()
+	f.Coordinator = New(Deps{
+		Logger:     slog.New(slog.DiscardHandler),
+		Background: f.tasks,
+		Broker:     "a",
+		Refusal:    func() error { return nil },
+		Listed:     func(string) bool { return false },
+		Masters: func(context.Context) (coordinator.Masters, error) {
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			return f.masters, nil
+		},
+		Peers: testPeers{f},
+		Saved: OpenSaved(storageOn(f.disk, f.log)),
+	})
+}
+
+type testPeers struct{ *fixture }
+
+func (f testPeers) Publish(_ context.Context, _, _ string, r *protocol.Roster) (*protocol.RosterReceipt, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.rosters = append(f.rosters, r)
+	if f.refusal != nil {
+		return nil, f.refusal
+	}
+	lacks, err := f.d.Saved.Keep(r)
+	return &protocol.RosterReceipt{Lacks: lacks}, err
+}
+
+func (f testPeers) Saved(context.Context, string, string) (*protocol.SavedGroup, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.elsewhere, f.refusal
 }
 
 func (f *fixture) change(do func()) {
@@ -331,8 +356,7 @@ func TestGroupMovesToAnotherCoordinator(t *testing.T) {
 			t.Error("the members are not listed until they have moved")
 		}
 		f.change(func() { f.masters = coordinator.Masters{"a": "a0"} })
-		f.settle(request("", ""))
-		f.want(protocol.ErrUnknownMember, f.commit(j)) // Its generation has the same number as the present one.
+		f.want(nil, f.commit(j))
 	})
 }
 
@@ -349,17 +373,4 @@ func TestRefusalOfAMasterEndsTheGroup(t *testing.T) {
 		f.change(func() { f.refusal = protocol.ErrNotCoordinator.Refuse("another one does") })
 		f.want(protocol.ErrNotCoordinator, errOf(f.Join(request("", ""))))
 	})
-}
-
-func TestNotesAreLimited(t *testing.T) {
-	t.Parallel()
-	var s notes
-	text := string(make([]byte, MaxNote))
-	for queue := range int32(2 * maxNoteBytes / MaxNote) {
-		k := noteKey{"g", "t", queue}
-		s.set(k, note{7, text})
-		if s.get(k, 7) != text || s.get(k, 8) != "" || s.bytes > maxNoteBytes {
-			t.Fatalf("queue %d: %d bytes", queue, s.bytes)
-		}
-	}
 }

@@ -4,6 +4,7 @@
 package coordinate
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -28,6 +29,11 @@ type group struct {
 	// deadline ends the present phase. It is nil in a stable group.
 	deadline *time.Timer
 	bytes    int
+
+	// saved is the state that the masters should have. It is nil until the work has been divided once.
+	saved *protocol.SavedGroup
+	// lastSaved is the highest version that is known for the name of the group, also from before this group began.
+	lastSaved int64
 
 	version int64         // of the roster
 	changed chan struct{} // has an element when the roster has changed
@@ -113,6 +119,13 @@ func (g *group) preferred(req *protocol.JoinGroupBody, except *member) int {
 	})
 }
 
+// newMember returns a member whose session has begun.
+func (g *group) newMember(id string, req *protocol.JoinGroupBody) *member {
+	m := &member{id: id, joined: req, seen: time.Now()}
+	m.session = time.AfterFunc(m.sessionLeft(), func() { g.checkSession(m) })
+	return m
+}
+
 // add adds a new member. A static member takes the place of its predecessor.
 func (g *group) add(id string, req *protocol.JoinGroupBody) (waiter[protocol.JoinedGroup], error) {
 	old := g.withInstance(req.Instance)
@@ -120,8 +133,8 @@ func (g *group) add(id string, req *protocol.JoinGroupBody) (waiter[protocol.Joi
 		return nil, err
 	}
 	w := newWaiter[protocol.JoinedGroup]()
-	m := &member{id: id, joined: req, seen: time.Now(), joining: w}
-	m.session = time.AfterFunc(m.sessionLeft(), func() { g.checkSession(m) })
+	m := g.newMember(id, req)
+	m.joining = w
 	if old == nil {
 		g.members = append(g.members, m)
 	} else {
@@ -139,6 +152,7 @@ func (g *group) add(id string, req *protocol.JoinGroupBody) (waiter[protocol.Joi
 	if g.leader == old.id {
 		g.leader = m.id
 	}
+	g.save()
 	joined := g.generationFor(m)
 	joined.Assigned = true
 	m.joining.answer(joined, nil)
@@ -315,6 +329,7 @@ func (g *group) assign(assignments []protocol.CoordinatedMember) error {
 	g.phase = protocol.PhaseStable
 	g.setDeadline(0, nil)
 	g.noteChange()
+	g.save()
 	g.c.d.Logger.Info("the members of a group have divided their work", "group", g.name, "generation", g.generation, "members", len(g.members))
 	return nil
 }
@@ -342,8 +357,11 @@ func (g *group) remove(m *member, reason string) {
 	g.drop(m, reason)
 	if len(g.members) == 0 {
 		g.end(errUnknown)
-	} else {
-		g.rebalance()
+		return
+	}
+	g.rebalance()
+	if g.saved != nil { // The next coordinator must not wait for this member.
+		g.save()
 	}
 }
 
@@ -369,6 +387,10 @@ func (g *group) end(err error) {
 	g.setDeadline(0, nil)
 	g.noteChange()
 	delete(g.c.groups, g.name)
+	if g.saved != nil && !errors.Is(err, protocol.ErrNotCoordinator) {
+		g.save()
+		g.c.d.Saved.put(g.name, g.saved) // Otherwise the next request would bring the members back.
+	}
 }
 
 // noteChange is called after the members or their assignments have changed.

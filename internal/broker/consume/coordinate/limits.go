@@ -23,8 +23,9 @@ const (
 	MaxBytes      = 64 << 20 // the same for all groups of a coordinator
 	MaxNote       = 4096     // bytes of the text that is kept with an offset
 
-	maxPromised  = 10_000   // ids of clients that have not joined with them yet
-	maxNoteBytes = 16 << 20 // of all notes
+	maxPromised   = 10_000       // ids of clients that have not joined with them yet
+	maxNoteBytes  = 16 << 20     // of all notes
+	maxSavedBytes = 2 * MaxBytes // of the saved groups at a master, which then saves no further ones
 	// memberBytes and nameBytes estimate the memory of a member, and of a list's element beyond its text.
 	memberBytes = 2 << 10
 	nameBytes   = 64
@@ -77,6 +78,16 @@ func assignmentBytes(a *protocol.CoordinatedMember) int {
 	n := len(a.Assignment)
 	for _, q := range a.Queues {
 		n += nameBytes + len(q.Topic) + len(q.Broker) + idBytes*len(q.IDs)
+	}
+	return n
+}
+
+// savedBytes estimates the memory of a saved group.
+func savedBytes(g *protocol.SavedGroup) (n int) {
+	for i := range g.Members {
+		if m := &g.Members[i]; m.Joined != nil {
+			n += joinBytes(m.Joined) + assignmentBytes(&m.Assigned)
+		}
 	}
 	return n
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
-	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/multiread"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -21,6 +20,7 @@ type Offsets struct {
 	Rosters *Rosters
 	Topics  *topic.Table
 	Table   *offset.Table
+	Notes   *Notes
 	// QueueRange is store.Store.QueueRange, and Start is newqueue.Starter.StartOffset.
 	QueueRange func(topic string, queue int32) (first, end int64)
 	Start      func(topic, group string, queue int32) (int64, bool)
@@ -28,12 +28,10 @@ type Offsets struct {
 	// NoteFetch and StaleCommit are the methods of cutover.Table.
 	NoteFetch   func(client multiread.Client, topic, group string, queue int32)
 	StaleCommit func(client multiread.Client, topic, group string, queue int32, offset int64) (bool, error)
-
-	notes notes
 }
 
 // Commit stores offsets, and marks those that it refuses. The caller has asked the coordinator whether the member may
-// commit, and must wait for the slaves. It may block.
+// commit, and must wait until the state records are committed. It may block.
 func (o *Offsets) Commit(client multiread.Client, req *protocol.GroupOffsets) error {
 	if err := o.Rules.Admit(req.Group); err != nil {
 		return err
@@ -41,11 +39,16 @@ func (o *Offsets) Commit(client multiread.Client, req *protocol.GroupOffsets) er
 	if req.Member == "" && o.Rules.Members.Consumers(req.Group) != nil {
 		return protocol.ErrUnknownMember.Refuse("only they may commit while %s has members", req.Group)
 	}
+	var committed []protocol.GroupOffset
 	for i := range req.Offsets {
 		at := &req.Offsets[i]
 		markRefused(at, o.commit(client, req.Group, req.Member, at))
+		if at.Err() == nil && (at.Offset >= 0 || req.Member == "") {
+			committed = append(committed, *at)
+		}
 		at.Note = ""
 	}
+	o.Notes.set(req.Group, committed)
 	return nil
 }
 
@@ -92,6 +95,9 @@ func (o *Offsets) commit(client multiread.Client, group, member string, at *prot
 	}
 	// Reads name no group, so only a commit can end a reset. It must come from a client that has started at the new offset.
 	if o.Table.PendingReset(topicName, groupName, at.QueueID) {
+		if member != "" && by == 0 {
+			return protocol.Errorf(protocol.SystemBusy, "this master does not know the member yet: try again")
+		}
 		if _, end := o.QueueRange(at.Topic, at.QueueID); !current || at.Offset > max(end, 0) {
 			return protocol.ErrStalePosition.Refuse("start again at the offset of the group")
 		}
@@ -106,7 +112,6 @@ func (o *Offsets) commit(client multiread.Client, group, member string, at *prot
 		o.Table.SetPulled(topicName, groupName, at.QueueID, offset.Pull{From: from, Next: next, At: o.Now(), By: by, Commits: true, Commit: next})
 	}
 	o.Table.CommitBytes(topicName, groupName, at.QueueID, next)
-	o.notes.set(noteKey{group, at.Topic, at.QueueID}, note{next, at.Note})
 	return nil
 }
 
@@ -140,65 +145,8 @@ func (o *Offsets) Fetch(client multiread.Client, req *protocol.GroupOffsets) err
 		}
 		if known {
 			at.Offset = next
-			at.Note = o.notes.get(noteKey{req.Group, at.Topic, at.QueueID}, next)
+			at.Note = o.Notes.get(req.Group, at)
 		}
 	}
 	return nil
-}
-
-// notes holds the texts that clients have committed with their offsets. They last only as long as this master.
-type notes struct {
-	mu      vsync.Mutex
-	byQueue map[noteKey]note
-	bytes   int
-}
-
-type noteKey struct {
-	group, topic string
-	queue        int32
-}
-
-type note struct {
-	offset int64
-	text   string
-}
-
-func (k noteKey) bytes(n note) int { return 2*nameBytes + len(k.group) + len(k.topic) + len(n.text) }
-
-// set replaces a note. Beyond maxNoteBytes, it drops others.
-func (s *notes) set(k noteKey, n note) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.dropLocked(k)
-	if n.text == "" {
-		return
-	}
-	s.bytes += k.bytes(n)
-	for other := range s.byQueue {
-		if s.bytes <= maxNoteBytes {
-			break
-		}
-		s.dropLocked(other)
-	}
-	if s.byQueue == nil {
-		s.byQueue = map[noteKey]note{}
-	}
-	s.byQueue[k] = n
-}
-
-func (s *notes) dropLocked(k noteKey) {
-	if n, ok := s.byQueue[k]; ok {
-		s.bytes -= k.bytes(n)
-		delete(s.byQueue, k)
-	}
-}
-
-// get returns the text that was committed with an offset, or "".
-func (s *notes) get(k noteKey, offset int64) string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if n := s.byQueue[k]; n.offset == offset {
-		return n.text
-	}
-	return ""
 }

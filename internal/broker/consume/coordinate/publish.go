@@ -61,7 +61,7 @@ func (g *group) giveUp(reason error) {
 	g.c.mu.Lock()
 	defer g.c.mu.Unlock()
 	if g.ended == nil {
-		g.c.d.Logger.Info("the members of a group are told to join again", "group", g.name, "reason", reason)
+		g.c.d.Logger.Info("this broker stops coordinating a group", "group", g.name, "reason", reason)
 		g.end(reason)
 	}
 }
@@ -92,6 +92,9 @@ func (g *group) roster(renew bool) (r *protocol.Roster, ended error) {
 		return nil, g.ended
 	}
 	r = &protocol.Roster{Group: g.name, Coordinator: g.c.d.Broker, Run: g.run, Version: g.version}
+	if g.saved != nil {
+		r.SavedVersion, r.Saved = g.saved.Version, g.saved
+	}
 	topics := map[string]bool{}
 	for _, m := range g.members {
 		d := m.describe()
@@ -116,7 +119,7 @@ func (c *Coordinator) send(r *protocol.Roster) error {
 	defer cancel()
 	names := slices.Sorted(maps.Keys(masters))
 	results := make([]error, len(names))
-	parallel.Each(maxCalls, names, func(i int, name string) { results[i] = c.d.Publish(ctx, name, masters[name], r) })
+	parallel.Each(maxCalls, names, func(i int, name string) { results[i] = c.sendTo(ctx, name, masters[name], r) })
 	var missing error
 	for _, err := range results {
 		switch {
@@ -132,4 +135,15 @@ func (c *Coordinator) send(r *protocol.Roster) error {
 		return nil
 	}
 	return missing
+}
+
+// sendTo passes a roster to one master. The saved state can be large, so only a master that lacks it gets it.
+func (c *Coordinator) sendTo(ctx context.Context, broker, addr string, r *protocol.Roster) error {
+	brief := *r
+	brief.Saved = nil
+	receipt, err := c.d.Peers.Publish(ctx, broker, addr, &brief)
+	if err == nil && receipt.Lacks {
+		_, err = c.d.Peers.Publish(ctx, broker, addr, r)
+	}
+	return err
 }

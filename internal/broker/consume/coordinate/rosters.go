@@ -21,6 +21,7 @@ type Rosters struct {
 	Broker  string // the name of this broker group
 	Members *grouptable.Members
 	Rules   *Rules
+	Saved   *Saved
 	// Coordinates is Coordinator.Has.
 	Coordinates func(group string) bool
 	// HasHeld is cutover.Table.HasHeld.
@@ -38,14 +39,24 @@ type roster struct {
 	inherited bool
 }
 
-// Apply replaces the members of a group. It creates a missing group if that is allowed, and may block for that.
-func (s *Rosters) Apply(r *protocol.Roster) error {
+// Apply replaces the members of a group, and its saved state. It creates a missing group if that is allowed. It may block.
+func (s *Rosters) Apply(r *protocol.Roster) (*protocol.RosterReceipt, error) {
+	listed := *r
+	listed.Saved = nil
+	if err := s.replace(&listed); err != nil {
+		return nil, err
+	}
+	lacks, err := s.Saved.Keep(r)
+	return &protocol.RosterReceipt{Lacks: lacks}, err
+}
+
+func (s *Rosters) replace(r *protocol.Roster) error {
 	if len(r.Members) > MaxMembers {
 		return protocol.ErrGroupFull.Refuse("it has more than %d members", MaxMembers)
 	}
 	if len(r.Members) > 0 {
 		if r.Coordinator != s.Broker && s.Coordinates(r.Group) {
-			return protocol.ErrNotCoordinator.Refuse("the master of %q still does", s.Broker)
+			return errStillCoordinated(s.Broker)
 		}
 		if err := s.Rules.Admit(r.Group); err != nil {
 			return err

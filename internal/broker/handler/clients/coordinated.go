@@ -2,7 +2,8 @@
 // Copyright The Goddard Authors
 
 // This file serves the requests about coordinated groups, which only Goddard has: JOIN_GROUP, SYNC_GROUP, GROUP_HEARTBEAT,
-// LEAVE_GROUP, DESCRIBE_COORDINATED_GROUP, LIST_COORDINATED_GROUPS, COMMIT_OFFSETS, FETCH_OFFSETS and PUBLISH_ROSTER.
+// LEAVE_GROUP, DESCRIBE_COORDINATED_GROUP, LIST_COORDINATED_GROUPS, COMMIT_OFFSETS, FETCH_OFFSETS, PUBLISH_ROSTER and
+// GET_SAVED_GROUP.
 
 package clients
 
@@ -108,7 +109,12 @@ func (h *CoordinatedHandler) List(*remoting.Exchange) (*remoting.Command, error)
 
 // Publish serves protocol.PublishRoster.
 func (h *CoordinatedHandler) Publish(x *remoting.Exchange) (*remoting.Command, error) {
-	return later(h.Background, x, func(r *protocol.Roster) (*struct{}, error) { return &struct{}{}, h.Rosters.Apply(r) })
+	return later(h.Background, x, h.Rosters.Apply)
+}
+
+// Saved serves protocol.GetSavedGroup.
+func (h *CoordinatedHandler) Saved(x *remoting.Exchange) (*remoting.Command, error) {
+	return later(h.Background, x, func(req *protocol.GroupMember) (*protocol.SavedGroup, error) { return h.Coordinator.Saved(req.Group) })
 }
 
 // Fetch serves protocol.FetchOffsets.
@@ -122,7 +128,7 @@ func (h *CoordinatedHandler) Fetch(x *remoting.Exchange) (*remoting.Command, err
 	})
 }
 
-// Commit serves protocol.CommitOffsets. It responds when the slaves have the offsets.
+// Commit serves protocol.CommitOffsets. It responds when the offsets are in the log, and committed like a message.
 func (h *CoordinatedHandler) Commit(x *remoting.Exchange) (*remoting.Command, error) {
 	var req protocol.GroupOffsets
 	if err := handler.DecodeBody(x, &req); err != nil {
@@ -135,8 +141,9 @@ func (h *CoordinatedHandler) Commit(x *remoting.Exchange) (*remoting.Command, er
 	if err := h.Offsets.Commit(from.Client, &req); err != nil {
 		return nil, err
 	}
-	if !h.State.Recording() {
-		return handler.JSON(req), nil
+	// If this starts the records, it saves the offsets above. They count even if it fails, so that a full disk can be freed.
+	if err := h.State.StartRecording(); err != nil {
+		return nil, err
 	}
 	h.State.WhenOffsetsCommitted(handler.AnswerUnless(x, handler.JSON(req)))
 	return nil, nil
