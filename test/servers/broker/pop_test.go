@@ -189,7 +189,7 @@ func TestPopRetriesAndDeadLetters(t *testing.T) {
 func TestPopTimeoutDropsAnEarlierFailureReason(t *testing.T) {
 	t.Parallel()
 	p := start(t).popper(func(c *protocol.SubscriptionGroupConfig) { c.RetryMaxTimes = 0 })
-	p.send(p.topicName, "a", props(message.PropFailureReason+"=earlier"))
+	p.send(p.topicName, "a", props(message.PropFailureReason+"=earlier CLUSTER="+protocol.ResendAlways))
 	p.readable(p.topicName, 0, 1)
 	m := p.gets("a")[0]
 	if _, found := message.FindProperty(m.Properties, message.PropFailureReason); !found {
