@@ -27,12 +27,22 @@ func TestCitationsInDocumentation(t *testing.T) {
 		t.Error(fault)
 	}
 	for page := range tree.pages {
-		inManual, ok := strings.CutPrefix(page, "docs/")
-		if ok && inManual != "README.md" && !strings.Contains(tree.pages["docs/README.md"], "("+inManual+")") {
-			t.Errorf("the table of contents, docs/README.md, lacks %s", page)
+		folder := "docs/"
+		if strings.HasPrefix(page, "docs/internals/") {
+			folder = "docs/internals/"
+		}
+		name, ok := strings.CutPrefix(page, folder)
+		if ok && name != "README.md" && !strings.Contains(tree.pages[folder+"README.md"], "("+name+")") {
+			t.Errorf("the table of contents, %sREADME.md, lacks %s", folder, page)
+		}
+		if forUsers.MatchString(page) && strings.Contains(tree.pages[page], "internals/") {
+			t.Errorf("%s sends users to the internals: say the fact in place", page)
 		}
 	}
 }
+
+// forUsers matches the pages that must do without the internals.
+var forUsers = regexp.MustCompile(`^docs/(zh-CN/)?(README|start/|develop/|operate/|rocketmq/|reference/known-limits)`)
 
 func TestBrokenMentionsAreFound(t *testing.T) {
 	t.Parallel()

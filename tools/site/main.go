@@ -5,8 +5,8 @@
 //
 //	site DOCS OUT
 //
-// The command copies the folder DOCS to the new folder OUT. It writes mdBook's navigation, SUMMARY.md, from the table
-// of contents in README.md. Links to files outside the manual become links to the repository.
+// The command copies the folder DOCS to the new folder OUT. It writes mdBook's navigation, SUMMARY.md, from the tables
+// of contents for users and for internals. Links to files outside the manual become links to the repository.
 package main
 
 import (
@@ -59,11 +59,15 @@ func prepare(docs fs.FS, out string) error {
 	if err != nil {
 		return err
 	}
-	contents, err := fs.ReadFile(docs, "README.md")
-	if err != nil {
-		return fmt.Errorf("read the table of contents: %w", err)
+	summary := "# Summary\n"
+	for _, table := range []struct{ title, folder string }{{"Contents", ""}, {"Internals", "internals/"}} {
+		contents, err := fs.ReadFile(docs, table.folder+"README.md")
+		if err != nil {
+			return fmt.Errorf("read a table of contents: %w", err)
+		}
+		summary += navigation(table.title, table.folder, string(contents))
 	}
-	return os.WriteFile(filepath.Join(out, "SUMMARY.md"), []byte(navigation(string(contents))), 0o644)
+	return os.WriteFile(filepath.Join(out, "SUMMARY.md"), []byte(summary), 0o644)
 }
 
 // linkToRepository returns the text of a page, with each link that leaves the manual changed to a URL.
@@ -79,18 +83,19 @@ func linkToRepository(page, text string) string {
 	})
 }
 
-// navigation returns the text of SUMMARY.md for a table of contents. Each heading of the second level becomes a part,
+// navigation returns the part of SUMMARY.md for the table of contents of a folder.
+// Each heading of the second level becomes a part,
 // and each list item that begins with a link to a page of the manual becomes a chapter.
-func navigation(contents string) string {
+func navigation(title, folder, contents string) string {
 	var summary strings.Builder
-	summary.WriteString("# Summary\n\n[Contents](README.md)\n")
+	summary.WriteString("\n---\n\n- [" + title + "](" + folder + "README.md)\n")
 	for line := range strings.Lines(contents) {
 		if title, isPart := strings.CutPrefix(line, "## "); isPart {
 			summary.WriteString("\n# " + title + "\n")
 		}
 		entry := contentsEntry.FindStringSubmatch(line)
 		if entry != nil && !strings.HasPrefix(entry[2], "../") {
-			summary.WriteString(entry[1] + "\n")
+			summary.WriteString(strings.Replace(entry[1], "](", "]("+folder, 1) + "\n")
 		}
 	}
 	return summary.String()

@@ -15,15 +15,17 @@ func TestPrepare(t *testing.T) {
 	docs := fstest.MapFS{
 		"README.md": {Data: []byte("# Manual\n\nSee [a page](start/a.md).\n\n## Start\n\n" +
 			"- [A](start/a.md): see also [B](start/b.md).\n  - [B](start/b.md): more.\n- [Changes](../CHANGELOG.md): news.\n")},
-		"start/a.md":   {Data: []byte("[inside](../README.md#start), [outside](../../deploy/alerts.yml), [near](b.md)")},
-		"images/a.svg": {Data: []byte("](../../x)")},
+		"start/a.md":          {Data: []byte("[inside](../README.md#start), [outside](../../deploy/alerts.yml), [near](b.md)")},
+		"internals/README.md": {Data: []byte("- [C](c.md): for maintainers.\n")},
+		"images/a.svg":        {Data: []byte("](../../x)")},
 	}
 	out := filepath.Join(t.TempDir(), "src")
 	if err := prepare(docs, out); err != nil {
 		t.Fatal(err)
 	}
 	for file, want := range map[string]string{
-		"SUMMARY.md":   "# Summary\n\n[Contents](README.md)\n\n# Start\n\n- [A](start/a.md)\n  - [B](start/b.md)\n",
+		"SUMMARY.md": "# Summary\n\n---\n\n- [Contents](README.md)\n\n# Start\n\n- [A](start/a.md)\n  - [B](start/b.md)\n" +
+			"\n---\n\n- [Internals](internals/README.md)\n- [C](internals/c.md)\n",
 		"start/a.md":   "[inside](../README.md#start), [outside](" + repositoryURL + "deploy/alerts.yml), [near](b.md)",
 		"images/a.svg": "](../../x)",
 	} {
