@@ -207,7 +207,7 @@ $(CURDIR)/bin/seaweedfs/bin/weed:
 CHART_OLD ?= $(if $(filter 1,$(GODDARD_LONG)),$(OLD))
 
 chart: build $(CHART_OLD) $(KUBERNETES)/helm ## run the Helm chart under Kubernetes' controllers; needs Linux, root, ip, and micromamba or KUBERNETES
-	$(KUBERNETES)/helm lint --quiet deploy/helm/goddard
+	$(KUBERNETES)/helm lint --quiet deploy/helm/goddard --set auth=false
 	E2E_BINARY=$(CURDIR)/bin/goddard E2E_HELM=$(KUBERNETES)/helm $(GO) test -tags testall -count=1 -run '^TestChart' ./test/e2e
 	rm -rf bin/chart && mkdir bin/chart
 	$(GO) run -C tools/package . -root ../.. -out ../../bin/chart/image -image-of $(CURDIR)/bin/goddard

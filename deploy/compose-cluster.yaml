@@ -5,6 +5,7 @@ name: goddard-cluster
 x-server: &server
   image: goddard:${GODDARD_VERSION:-1.4.0}
   environment:
+    GODDARD_AUTH: "off" # every container of this file, and every program on this machine, has all rights
     GODDARD_JOIN: mq1,mq2,mq3
     GODDARD_REPLICAS: "3"
     # Other containers of this file use goddard:9876, and clients on this machine use 127.0.0.1:9876.
@@ -47,7 +48,7 @@ services:
       mq3: {condition: service_healthy}
     volumes:
       - ./haproxy/haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro
-    # Access control is off without --auth, so the ports are open to this machine only.
+    # Access control is off, so the ports are open to this machine only.
     ports:
       - 127.0.0.1:9876:9881
       - 127.0.0.1:8080:8080

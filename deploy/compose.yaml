@@ -7,6 +7,7 @@ services:
     image: goddard:${GODDARD_VERSION:-1.4.0}
     hostname: goddard
     environment:
+      GODDARD_AUTH: "off" # every container of this file, and every program on this machine, has all rights
       # Other containers of this file use goddard:9876.
       GODDARD_ADVERTISE: ${GODDARD_ADVERTISE:-goddard}
       # Clients on this machine use 127.0.0.1:9876, which leads to this listener.
@@ -14,7 +15,7 @@ services:
       GODDARD_DRAIN_TIME_SECONDS: "0" # no load balancer has to notice a stop
     volumes:
       - data:/data
-    # Access control is off without --auth, so the ports are open to this machine only.
+    # Access control is off, so the ports are open to this machine only.
     ports:
       - 127.0.0.1:9876:9880
       - 127.0.0.1:10911:10911

@@ -55,5 +55,6 @@ contents:
     dst: /usr/share/doc/goddard/NOTICE
     file_info: {mode: 0644}
 scripts:
+  preinstall: deploy/deb/preinst
   postinstall: deploy/deb/postinst
   preremove: deploy/deb/prerm

@@ -71,10 +71,18 @@ func TestContainerIsCreatedAgainOnItsVolume(t *testing.T) {
 	expect(t, consumeOne, "third")
 }
 
+func TestImageNeedsAChoice(t *testing.T) {
+	needEngine(t)
+	refusal := run(t, "podman run --rm "+image(t)+" 2>&1; echo exit code $?")
+	if !strings.Contains(refusal, "GODDARD_AUTH=off") || !strings.HasSuffix(refusal, "exit code 1") {
+		t.Errorf("a server without a choice about access control printed\n%s", refusal)
+	}
+}
+
 func TestDirectoryOfTheHost(t *testing.T) {
 	needEngine(t)
 	run(t, "install -d -o 1234 -g 1234 own")
-	options := ` --volume "$PWD/own:/data" ` + image(t)
+	options := ` --env GODDARD_AUTH=off --volume "$PWD/own:/data" ` + image(t)
 	refusal := run(t, "podman run --rm"+options+" 2>&1; echo exit code $?")
 	if !strings.Contains(refusal, "permission denied") || !strings.HasSuffix(refusal, "exit code 1") {
 		t.Errorf("a server with the directory of another user printed\n%s", refusal)

@@ -79,13 +79,18 @@ type podSpec struct {
 	}
 }
 
-// renderText returns the manifests of the release mq.
+// renderText returns the manifests of the release mq. It has no access control, unless the values say otherwise.
 func renderText(t *testing.T, values string, flags ...string) ([]byte, error) {
 	helm := os.Getenv("E2E_HELM")
 	if helm == "" {
 		t.Skip("needs helm: run make chart")
 	}
-	cmd := exec.CommandContext(t.Context(), helm, append([]string{"template", "mq", "../../deploy/helm/goddard", "-n", "test", "-f", "-"}, flags...)...)
+	choice := filepath.Join(t.TempDir(), "choice.yaml")
+	if err := os.WriteFile(choice, []byte("auth: false"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	args := []string{"template", "mq", "../../deploy/helm/goddard", "-n", "test", "-f", choice, "-f", "-"}
+	cmd := exec.CommandContext(t.Context(), helm, append(args, flags...)...)
 	var stderr strings.Builder
 	cmd.Stdin, cmd.Stderr, cmd.Env = strings.NewReader(values), &stderr, []string{"HOME=" + t.TempDir()}
 	out, err := cmd.Output()
@@ -213,8 +218,17 @@ func installChartWith(
 func TestChartWithDefaults(t *testing.T) {
 	t.Parallel()
 	// Values that are missing after helm upgrade --reuse-values.
-	_, inPod := installChart(t, "{auth: null, firstKey: null, backup: null, mirror: null, s3: null, kafka: null, stopGuard: null, serviceAccount: null}")
+	_, inPod := installChart(t, "{auth: null, firstKey: null, backup: null, mirror: null, s3: null, kafka: null, stopGuard: null, serviceAccount: null}",
+		"--is-upgrade")
 	inPod("goddard backup status", "no backups are scheduled")
+	inPod("echo auth=$GODDARD_AUTH", "auth=off")
+}
+
+func TestChartNeedsOnlyTheClusterKey(t *testing.T) {
+	t.Parallel()
+	_, inPod := installChart(t, "{auth: true, clusterKey: {secretName: mq-keys, secretKey: cluster.key}}")
+	inPod("goddard user list", "admin")
+	inPod("export GODDARD_CLUSTER_KEY_FILE=; goddard user list", "not signed")
 }
 
 func TestChartForProduction(t *testing.T) {
@@ -334,7 +348,10 @@ func TestChartRefusesMistakes(t *testing.T) {
 		"image: {tag: 1.10}": "Put the tag in quotes",
 		"image: {tag: 2.0}":  "Put the tag in quotes",
 
-		"auth: on":                               "needs firstKey",
+		"auth: on":                               "needs clusterKey",
+		"{auth: on, replicas: 1}":                "needs clusterKey",
+		"auth: ''":                               "choose about access control",
+		"auth: null":                             "choose about access control",
 		"{auth: log, firstKey: {secretName: k}}": "needs clusterKey",
 		"auth: {enabled: true}":                  "want true, false or log",
 		"config: {auth: on}":                     "use the value auth",

@@ -117,6 +117,9 @@ func (r *release) run(input, line string) string {
 func (r *release) install(values string, set ...string) {
 	r.t.Helper()
 	set = append(set, "image.tag="+newTag)
+	if !strings.Contains(values, "\nauth:") {
+		set = append(set, "auth=false")
+	}
 	r.run(commonValues+values, "helm install mq "+chart+" --values - --set "+strings.Join(set, ","))
 	r.awaitRollout()
 }

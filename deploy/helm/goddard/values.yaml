@@ -72,9 +72,11 @@ clusterKey:
   secretKey: key # its entry in the Secret
   optional: false # true while a running cluster gets a key
 
-# Access control: true, false, or log to serve everybody and log who would be refused. It needs firstKey, and clusterKey with several servers.
-auth: false
+# Access control. You must choose: true, false to let every pod read and delete everything, or log to serve everybody and log who would
+# be refused. true and log need clusterKey; for a single server, firstKey is enough.
+auth: ""
 # The secret key that the user admin gets at the first start, from a Secret that you create. A later change of the Secret has no effect.
+# Without it, the key is generated, and commands in a pod use the cluster key.
 firstKey:
   secretName: ""
   secretKey: key

@@ -101,10 +101,19 @@ GODDARD_TLS_CA_FILE: /etc/goddard-tls/ca.crt
 {{- end }}
 {{- end }}
 
-{{/* The value of --auth, or "". YAML reads on and off as booleans, and --set reads them as texts. */}}
+{{/*
+The value of --auth, or "" for off. YAML reads on and off as booleans, and --set reads them as texts. After helm upgrade
+--reuse-values, the value is missing if the release is from a chart without access control.
+*/}}
 {{- define "goddard.auth" -}}
 {{- $modes := dict "true" "on" "on" "on" "log" "log" "false" "" "off" "" }}
-{{- $given := toString (.Values.auth | default false) }}
+{{- $given := toString .Values.auth }}
+{{- if kindIs "invalid" .Values.auth }}
+{{- $given = ternary "false" "" .Release.IsUpgrade }}
+{{- end }}
+{{- if not $given }}
+{{- fail "choose about access control: set auth=true with clusterKey.secretName, a Secret that has the cluster key, or auth=false to let every pod read and delete everything" }}
+{{- end }}
 {{- if not (hasKey $modes $given) }}
 {{- fail "auth: want true, false or log" }}
 {{- end }}
@@ -117,17 +126,22 @@ GODDARD_TLS_CA_FILE: /etc/goddard-tls/ca.crt
 {{/* The environment for access control and backups, as a map. After helm upgrade --reuse-values, these values may be missing. */}}
 {{- define "goddard.operations" -}}
 {{- with include "goddard.auth" . }}
-{{- if not ($.Values.firstKey).secretName }}
-{{- fail "auth needs firstKey.secretName, a Secret with the key for the user admin" }}
-{{- end }}
-{{- if and (gt (int $.Values.replicas) 1) (not $.Values.clusterKey.secretName) }}
-{{- fail "auth needs clusterKey.secretName, so that the servers can authenticate each other" }}
+{{- $firstKey := ($.Values.firstKey).secretName }}
+{{- if and (or (gt (int $.Values.replicas) 1) (not $firstKey)) (not $.Values.clusterKey.secretName) }}
+{{- fail "auth needs clusterKey.secretName, a Secret with the key by which servers and commands authenticate" }}
 {{- end }}
 GODDARD_AUTH: {{ quote . }}
-{{- if eq (toString $.Values.publicMetrics) "true" }}
-GODDARD_PUBLIC_METRICS: true
-{{- end }}
+{{- if $firstKey }}
 GODDARD_FIRST_KEY_FILE: /etc/goddard-first-key/{{ $.Values.firstKey.secretKey | default "key" }}
+{{- end }}
+{{- else }}
+{{- $own := false }}
+{{- range .Values.extraEnv }}
+{{- $own = or $own (eq (toString .name) "GODDARD_AUTH") }}
+{{- end }}
+{{- if not $own }}
+GODDARD_AUTH: "off"
+{{- end }}
 {{- end }}
 {{- with .Values.backup }}
 {{- if .url }}
