@@ -109,7 +109,7 @@ func openTo(a node.Addresses, access *node.AccessConfig) string {
 			return "the network, without access control (--auth turns it on): whoever reaches these ports can read and delete everything"
 		}
 	}
-	help := "this machine only; --listen 0.0.0.0 opens it to the network"
+	help := "this machine only; --listen 0.0.0.0 --auth opens it to the network"
 	if a.Broker != "" {
 		help += ", --advertise HOST names the address for clients"
 	}

@@ -38,7 +38,7 @@ it is ready, and why not.
 
 Use the flags, environment variables and configuration file of the server. Nothing is started and
 nothing is changed. The exit code is 1 if there is a failure. For a running cluster, use 'goddard status'.`,
-		Example: "  goddard doctor\n  goddard doctor --role broker -c /etc/goddard/broker.conf -n 10.0.0.1:9876",
+		Example: "  goddard doctor\n  goddard doctor --role broker -c /etc/goddard/broker.conf -n 10.0.0.1:9876 --auth",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			f.env = command.EnvOf(cmd.Context())

@@ -14,7 +14,7 @@ func NewController() *cobra.Command {
 
 Every 'goddard server --join' has a controller already. One more is useful if only two machines
 store messages: then the controllers have a majority when one of the three machines fails.`,
-		Example: `  goddard controller --join 203.0.113.5,203.0.113.6 --data /var/lib/goddard --listen 0.0.0.0
-  goddard controller -c controller-n0.conf`,
+		Example: `  goddard controller --join 203.0.113.5,203.0.113.6 --data /var/lib/goddard --listen 0.0.0.0 --auth=off
+  goddard controller -c controller-n0.conf --auth=off`,
 	}, roles{controller: true})
 }

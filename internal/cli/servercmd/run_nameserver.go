@@ -20,7 +20,7 @@ makes it reachable from the network. With a file (-c), it listens on all address
 
 With enableControllerInNamesrv=true in the file, it also starts the controller that
 controllerDLegerSelfId names.`,
-		Example: `  goddard nameserver --data /var/lib/goddard --listen 0.0.0.0
-  goddard nameserver --nameserver-listen 0.0.0.0:9877 --http-listen ""`,
+		Example: `  goddard nameserver --data /var/lib/goddard --listen 0.0.0.0 --auth
+  goddard nameserver --nameserver-listen 0.0.0.0:9877 --http-listen "" --auth=off`,
 	}, roles{nameServer: true})
 }

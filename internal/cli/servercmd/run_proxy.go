@@ -34,8 +34,8 @@ of the brokers and checks each call.
 local, or that proxyMode in the file, also starts a broker with the file of -bc, like
 'goddard broker --enable-proxy'.`,
 		Example: `  goddard proxy -n 192.0.2.7:9876
-  goddard proxy -pc conf/rmq-proxy.json
-  goddard proxy -n 192.0.2.7:9876 --grpc-listen 0.0.0.0:8081 --grpc-cert-file cert.pem --grpc-key-file key.pem`,
+  goddard proxy -pc conf/rmq-proxy.json --auth=off
+  goddard proxy -n 192.0.2.7:9876 --grpc-listen 0.0.0.0:8081 --grpc-cert-file cert.pem --grpc-key-file key.pem --auth`,
 	}, roles{proxy: true})
 }
 

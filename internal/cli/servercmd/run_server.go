@@ -23,14 +23,14 @@ By default, all ports listen on 127.0.0.1, because without --auth everyone who c
 delete everything. --listen 0.0.0.0 makes them reachable from the network, and --advertise specifies
 the address that clients connect to. With a file (-c), the ports listen on all addresses, as in
 RocketMQ. --listen overrides the file, and flags for one port, such as --broker-listen, override
---listen.
+--listen. A server that listens on the network needs --auth, or --auth=off to serve everybody.
 
 Messages are acknowledged when they are on the disk of this node (flushDiskType=SYNC_FLUSH;
 RocketMQ's default is ASYNC_FLUSH).`,
 		Example: `  goddard server
   goddard server --dev --apply cluster.yaml
-  goddard server --data /var/lib/goddard --listen 0.0.0.0 --advertise 203.0.113.7
-  goddard server -c broker.conf --set flushDiskType=ASYNC_FLUSH`,
+  goddard server --data /var/lib/goddard --listen 0.0.0.0 --advertise 203.0.113.7 --auth
+  goddard server -c broker.conf --set flushDiskType=ASYNC_FLUSH --auth=off`,
 	}, roles{nameServer: true, broker: true, console: true, proxy: true})
 	cmd.SetUsageFunc(printServerUsage)
 	return cmd

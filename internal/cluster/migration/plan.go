@@ -59,15 +59,22 @@ func (p *Plan) choose() {
 
 func (p *Plan) commands() []string {
 	nameServers := strings.Join(p.NameServers, ";")
+	choice := " --auth=off"
+	for _, key := range []string{"aclEnable", "authenticationEnabled", "authorizationEnabled"} {
+		if config.AsksForProtection(config.KV{Key: key, Value: p.Source.Settings[key]}) {
+			choice = "" // The new server then refuses to start until it has access control too.
+		}
+	}
 	if p.Way == Live {
 		return append(p.writeSettings("brokerName="+p.Group, "namesrvAddr="+nameServers, "brokerRole=SLAVE", fmt.Sprint("brokerId=", p.SpareID)),
-			"goddard broker -c goddard.conf --data /var/lib/goddard   # on the new machine",
+			"goddard broker -c goddard.conf --data /var/lib/goddard"+choice+"   # on the new machine",
 			fmt.Sprintf("goddard broker promote %s -c %s -n %s", quote(p.Group), quote(p.Cluster), quote(nameServers)),
 			"sh bin/mqshutdown broker   # on the old machine")
 	}
 	return append(p.writeSettings(),
-		"goddard nameserver -c namesrv.conf   # instead of each Java name server, one after the other",
-		fmt.Sprintf("goddard server -c goddard.conf --data /var/lib/goddard --listen 0.0.0.0 --mirror %s   # on the machine MIRROR, once for all groups", quote(nameServers)),
+		"goddard nameserver -c namesrv.conf"+choice+"   # instead of each Java name server, one after the other",
+		fmt.Sprintf("goddard server -c goddard.conf --data /var/lib/goddard --listen 0.0.0.0 --mirror %s%s   # on the machine MIRROR, once for all groups",
+			quote(nameServers), choice),
 		"goddard mirror status -n MIRROR:9876",
 		"goddard mirror promote -n MIRROR:9876")
 }
