@@ -49,6 +49,7 @@ type conn struct {
 	memory  budget.Reservation // is for the request in progress and its response
 
 	login         backend.Login
+	awaitsKeys    bool // is true if the next frame is no request, but a message of SASL
 	authenticated bool
 	software      string
 
@@ -159,7 +160,7 @@ func (c *conn) serveAll() error {
 			return err
 		}
 		c.memory.Release()
-		if c.authenticated {
+		if c.authenticated || !c.newCall("").IsAnonymous() {
 			idle.Reset(idleTimeout)
 		}
 	}
@@ -212,6 +213,9 @@ func (c *conn) newCall(request string) *backend.Call {
 
 // serve answers one request. An error closes the connection, which is the only way to refuse a request as a whole.
 func (c *conn) serve(ctx context.Context, frame []byte) error {
+	if c.awaitsKeys {
+		return c.serveKeys(frame)
+	}
 	s := c.server
 	head, body, err := readHead(frame)
 	if err != nil {

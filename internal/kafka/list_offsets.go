@@ -35,8 +35,7 @@ func listOffsets(ctx context.Context, call *backend.Call, req *kmsg.ListOffsetsR
 	defer cancel()
 	var all sources[listed]
 	for _, asked := range req.Topics {
-		t, err := numbered(ctx, call, asked.Topic, auth.Sub|auth.Get, asked.Partitions,
-			func(p *kmsg.ListOffsetsRequestTopicPartition) int32 { return p.Partition })
+		t, err := queried(ctx, call, &asked)
 		answers := make([]kmsg.ListOffsetsResponseTopicPartition, len(asked.Partitions))
 		for i, p := range asked.Partitions {
 			answers[i].Default()
@@ -55,6 +54,19 @@ func listOffsets(ctx context.Context, call *backend.Call, req *kmsg.ListOffsetsR
 			answer.ErrorCode = call.Code(listOffset(ctx, call.Cluster, s, i), kerr.NotLeaderForPartition)
 		}
 	})
+}
+
+// queried returns the topic whose offsets a client asks for.
+func queried(ctx context.Context, call *backend.Call, asked *kmsg.ListOffsetsRequestTopic) (*backend.Topic, error) {
+	stored, err := call.Topic(asked.Topic, auth.Sub|auth.Get)
+	if err != nil {
+		return nil, err
+	}
+	var highest int32
+	for _, p := range asked.Partitions {
+		highest = max(highest, p.Partition)
+	}
+	return call.Cluster.Queried(ctx, stored, highest)
 }
 
 // listOffset completes the answer with an index.

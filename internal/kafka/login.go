@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -44,18 +45,27 @@ func (s *Server) versions() (keys []kmsg.ApiVersionsResponseApiKey) {
 
 const mechanism = "PLAIN"
 
-// saslHandshake refuses version 0, after which clients send their keys outside of requests. That version is listed only
-// because librdkafka looks for it.
+// saslHandshake accepts the mechanism PLAIN. After version 0, the client sends its keys outside of a request.
 func (c *conn) saslHandshake(_ context.Context, _ *backend.Call, req *kmsg.SASLHandshakeRequest, resp *kmsg.SASLHandshakeResponse) {
 	resp.SupportedMechanisms = []string{mechanism}
 	switch {
-	case req.Version == 0:
-		resp.ErrorCode = kerr.UnsupportedVersion.Code
-		c.fault = refusef("version 0 of the SASL handshake is not supported: set the client to version 1")
 	case req.Mechanism != mechanism:
 		resp.ErrorCode = kerr.UnsupportedSaslMechanism.Code
 		c.fault = refusef("the SASL mechanism %.32q is not supported: use %s", req.Mechanism, mechanism)
+	case req.Version == 0:
+		c.awaitsKeys = true
 	}
+}
+
+// serveKeys serves the frame that follows version 0 of the handshake. The response is an empty frame, or a closed connection.
+func (c *conn) serveKeys(frame []byte) error {
+	c.awaitsKeys = false
+	if err := c.logIn(c.newCall(namePrefix+kmsg.SASLAuthenticate.Name()), string(frame)); err != nil {
+		return refusal{err}
+	}
+	_ = c.socket.SetWriteDeadline(time.Now().Add(transferTimeout))
+	_, err := c.stream.Write(make([]byte, 4))
+	return err
 }
 
 // saslAuthenticate accepts any keys while access control is off, so that clients can get their keys before it is turned on.

@@ -6,6 +6,7 @@ package kafka
 import (
 	"context"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -67,12 +68,17 @@ func (c *conn) metadata(ctx context.Context, call *backend.Call, req *kmsg.Metad
 		}
 		return
 	}
-	d := describer{call: call, nodes: nodes, maxAge: backend.JustNow}
+	d := describer{call: call, nodes: nodes, lists: all, maxAge: backend.JustNow}
 	d.creates = !all && settings.AutoCreate && (req.AllowAutoTopicCreation || req.Version < 4)
 	if all {
 		d.maxAge = backend.Recent
 	}
 	parallel.Each(backend.Parallel, names, func(i int, name string) { resp.Topics[i] = d.describe(ctx, name) })
+	if all { // Kafka lists only topics that it serves, so clients take an error in the list for their own.
+		resp.Topics = slices.DeleteFunc(resp.Topics, func(t kmsg.MetadataResponseTopic) bool {
+			return t.ErrorCode == kerr.InvalidTopicException.Code || t.ErrorCode == kerr.UnknownTopicOrPartition.Code
+		})
+	}
 }
 
 // visibleTopics returns the topics that the client may see, by the names that it uses.
@@ -91,13 +97,18 @@ type describer struct {
 	call    *backend.Call
 	nodes   *backend.Nodes
 	maxAge  time.Duration
+	lists   bool // is true if the request asks for all topics
 	creates bool // is true if a missing topic is created
 }
 
 func (d *describer) describe(ctx context.Context, name string) kmsg.MetadataResponseTopic {
 	described := kmsg.MetadataResponseTopic{Topic: &name, AuthorizedOperations: math.MinInt32}
 	t, err := d.find(ctx, name)
-	if described.ErrorCode = d.call.Code(err, kerr.LeaderNotAvailable); err != nil {
+	if err != nil {
+		described.ErrorCode = backend.CodeOf(err, kerr.LeaderNotAvailable).Code
+		if !d.lists || described.ErrorCode != kerr.InvalidTopicException.Code { // What a list leaves out is not logged.
+			described.ErrorCode = d.call.Code(err, kerr.LeaderNotAvailable)
+		}
 		return described
 	}
 	described.Partitions = make([]kmsg.MetadataResponseTopicPartition, len(t.Queues))

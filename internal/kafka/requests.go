@@ -37,6 +37,8 @@ func requests() []request {
 		handle(0, 2, topics.DeleteRecords),
 		handle(1, 4, topics.DescribeConfigs),
 		handle(0, 1, topics.AlterConfigs),
+		handle(0, 2, topics.ReplaceConfigs),
+		handle(0, 4, topics.DescribeLogDirs),
 		handle(0, 0, topics.ListReassignments),
 
 		// Consumer groups.

@@ -9,6 +9,7 @@ import (
 	"net"
 	"strconv"
 
+	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/kafka"
@@ -46,7 +47,10 @@ func (n *node) startKafka(context.Context) error {
 	if n.cfg.Kafka == nil {
 		return nil
 	}
-	advertised := n.kafkaAddress()
+	advertised, err := n.kafkaAddress()
+	if err != nil {
+		return fmt.Errorf("start the %s: %w", RoleKafka, err)
+	}
 	server, err := kafka.New(kafka.Config{
 		Advertised:  advertised,
 		Balancers:   n.cfg.balancers(),
@@ -72,13 +76,18 @@ func (n *node) startKafka(context.Context) error {
 	return nil
 }
 
-func (n *node) kafkaAddress() string {
+// kafkaAddress returns the address that the endpoint advertises.
+func (n *node) kafkaAddress() (string, error) {
 	identity := n.cfg.Broker.Identity
 	if all := n.local.all(); len(all) > 0 {
 		identity = all[0].Config().Identity
+	} else if n.cfg.Kafka.Advertise == "" { // An added server has no broker yet, so find the host as its brokers will.
+		if _, _, err := identity.Advertise(n.key, brokerconfig.ThisMachine); err != nil {
+			return "", err
+		}
 	}
 	host, _, _ := net.SplitHostPort(identity.ClientAddr())
-	return n.cfg.Kafka.Advertised(identity.Bind, host, strconv.Itoa(int(portOf(n.ports.kafka))))
+	return n.cfg.Kafka.Advertised(identity.Bind, host, strconv.Itoa(int(portOf(n.ports.kafka)))), nil
 }
 
 // kafkaNameServers returns the name servers of the cluster.

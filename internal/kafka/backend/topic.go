@@ -63,6 +63,16 @@ func (c *Cluster) Topic(ctx context.Context, name string, maxAge time.Duration) 
 // ForgetTopic makes the next call ask for a topic again. Call it after a change of the topic.
 func (c *Cluster) ForgetTopic(name string) { c.topics.Forget(name) }
 
+// Queried returns a topic for a question about offsets. Unlike Numbered, it changes nothing, because monitors ask about
+// all topics. highest is the highest partition that the caller needs.
+func (c *Cluster) Queried(ctx context.Context, name string, highest int32) (*Topic, error) {
+	t, err := c.Topic(ctx, name, Recent)
+	if err == nil && (!t.numbered || int(highest) >= len(t.Queues)) {
+		return c.Topic(ctx, name, JustNow)
+	}
+	return t, err
+}
+
 // Numbered returns a topic whose partitions keep their queues for good. It numbers the queues if that is not done yet.
 // highest is the highest partition that the caller needs, so that a partition that was just added is found.
 func (c *Cluster) Numbered(ctx context.Context, name string, highest int32) (*Topic, error) {

@@ -56,7 +56,7 @@ func (h *Handler) commit(ctx context.Context, call *backend.Call, req *kmsg.Offs
 	if err != nil {
 		return err
 	}
-	locate(ctx, call, commits, topics)
+	locate(ctx, call, commits, call.Cluster.Numbered, topics)
 	from := protocol.GroupMember{Group: group, ID: req.MemberID, Instance: text(req.InstanceID), Generation: req.Generation, Commits: true}
 	isMember := from.ID != "" || from.Generation >= 0
 	if isMember {
@@ -147,7 +147,7 @@ func (h *Handler) fetchGroup(ctx context.Context, call *backend.Call, name strin
 
 // fetch sets the offsets in slots. A partition that does not exist has none. Only a missing right stays in its slot as an error.
 func fetch(ctx context.Context, call *backend.Call, group string, actions auth.Actions, topics []topicSlots) error {
-	locate(ctx, call, actions, topics)
+	locate(ctx, call, actions, call.Cluster.Queried, topics)
 	exchange(ctx, call, protocol.FetchOffsets, protocol.GroupOffsets{Group: group}, topics)
 	for s := range each(topics) {
 		switch {

@@ -54,8 +54,11 @@ func each(topics []topicSlots) iter.Seq[*slot] {
 	}
 }
 
+// finder is backend.Cluster.Numbered or backend.Cluster.Queried.
+type finder func(ctx context.Context, topic string, highest int32) (*backend.Topic, error)
+
 // locate finds the queue of each slot, or sets its error. The client needs one of the actions on the topic.
-func locate(ctx context.Context, call *backend.Call, actions auth.Actions, topics []topicSlots) {
+func locate(ctx context.Context, call *backend.Call, actions auth.Actions, find finder, topics []topicSlots) {
 	ctx, cancel := context.WithTimeout(ctx, backend.Timeout)
 	defer cancel()
 	parallel.Each(backend.Parallel, topics, func(_ int, asked topicSlots) {
@@ -66,7 +69,7 @@ func locate(ctx context.Context, call *backend.Call, actions auth.Actions, topic
 		var t *backend.Topic
 		stored, err := call.Topic(asked.name, actions)
 		if err == nil {
-			t, err = call.Cluster.Numbered(ctx, stored, highest)
+			t, err = find(ctx, stored, highest)
 		}
 		for i := range asked.slots {
 			s := &asked.slots[i]

@@ -23,6 +23,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/kafka/backend"
 	"github.com/goddard-mq/goddard/internal/parallel"
+	"github.com/goddard-mq/goddard/internal/routing/coordinator"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -37,9 +38,18 @@ var states = map[protocol.GroupPhase]string{
 
 const classicType = "classic"
 
-// List serves ListGroups. Each endpoint lists all groups. One without Kafka's clients as members is empty.
+// List serves ListGroups. Clients ask all endpoints and add up the responses, so only the one that is nearest to a group's
+// coordinator lists it. A group without Kafka's clients as members is empty.
 func (h *Handler) List(ctx context.Context, call *backend.Call, req *kmsg.ListGroupsRequest, resp *kmsg.ListGroupsResponse) {
 	results, err := askAll[protocol.CoordinatedGroups](ctx, h, call, protocol.ListCoordinatedGroups, struct{}{})
+	var masters coordinator.Masters
+	var nodes *backend.Nodes
+	if err == nil {
+		masters, err = h.masters(ctx, call)
+	}
+	if err == nil {
+		nodes, err = call.Cluster.Nodes(ctx)
+	}
 	resp.ErrorCode = offsetCodeOf(call, err)
 	if err != nil || !selects(req.TypesFilter, classicType) {
 		return
@@ -53,6 +63,9 @@ func (h *Handler) List(ctx context.Context, call *backend.Call, req *kmsg.ListGr
 		}
 	}
 	for _, stored := range slices.Sorted(maps.Keys(groups)) {
+		if nearest, known := nodes.Leader(masters.Of(stored)); known && nearest != call.Cluster.Self {
+			continue
+		}
 		g := groups[stored]
 		if name, visible := call.Shown(reads, auth.Group, stored); visible && selects(req.StatesFilter, states[g.Phase]) {
 			listed := kmsg.ListGroupsResponseGroup{Group: name, ProtocolType: typeOf(&g), GroupState: states[g.Phase], GroupType: classicType}

@@ -87,9 +87,17 @@ func describe(ctx context.Context, call *backend.Call, r *kmsg.DescribeConfigsRe
 	return nil, fmt.Errorf("topic %s: %w", stored, admin.ErrNoMaster)
 }
 
+// edit is the change of one setting.
+type edit = kmsg.IncrementalAlterConfigsRequestResourceConfig
+
 // AlterConfigs serves IncrementalAlterConfigs for topics. The brokers refuse a time that would remove unread messages.
 func AlterConfigs(ctx context.Context, call *backend.Call, req *kmsg.IncrementalAlterConfigsRequest, resp *kmsg.IncrementalAlterConfigsResponse) {
 	each := changes{call: call, actions: auth.Create, count: len(req.Resources)}
+	masters := sync.OnceValues(func() ([]master, error) {
+		ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+		defer cancel()
+		return answeringMasters(ctx, call)
+	})
 	for _, r := range req.Resources {
 		result := kmsg.IncrementalAlterConfigsResponseResource{ResourceType: r.ResourceType, ResourceName: r.ResourceName}
 		if r.ResourceType != kmsg.ConfigResourceTypeTopic {
@@ -97,25 +105,52 @@ func AlterConfigs(ctx context.Context, call *backend.Call, req *kmsg.Incremental
 			result.ErrorCode, result.ErrorMessage = call.Code(err, kerr.RequestTimedOut), backend.Text(err)
 		} else {
 			result.ErrorCode, result.ErrorMessage = each.run(ctx, r.ResourceName, func(ctx context.Context, stored string) error {
-				return alter(ctx, call.Cluster.Admin, stored, r.Configs, req.ValidateOnly)
+				all, err := masters()
+				if err != nil {
+					return err
+				}
+				return alter(ctx, call.Cluster.Admin, stored, r.Configs, shortestHours(all), req.ValidateOnly)
 			})
 		}
 		resp.Resources = append(resp.Resources, result)
 	}
 }
 
-// alter changes the settings of a topic at the broker groups where they differ.
-func alter(ctx context.Context, a *admin.Conn, topic string, edits []kmsg.IncrementalAlterConfigsRequestResourceConfig, validateOnly bool) error {
-	edit := &change.EditTopic{Topic: topic, Edit: func(cfg *protocol.TopicConfig) (*protocol.TopicConfig, error) {
+// timeSettings has the settings from which the attribute reserve.time follows.
+var timeSettings = []string{retention, tombstoneRetention, compactionLag}
+
+// ReplaceConfigs serves the older request AlterConfigs. The times that it leaves out return to their defaults.
+func ReplaceConfigs(ctx context.Context, call *backend.Call, req *kmsg.AlterConfigsRequest, resp *kmsg.AlterConfigsResponse) {
+	incremental := &kmsg.IncrementalAlterConfigsRequest{ValidateOnly: req.ValidateOnly}
+	for _, r := range req.Resources {
+		resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: r.ResourceType, ResourceName: r.ResourceName}
+		for _, name := range timeSettings {
+			resource.Configs = append(resource.Configs, edit{Name: name, Op: kmsg.IncrementalAlterConfigOpDelete})
+		}
+		for _, c := range r.Configs {
+			resource.Configs = append(resource.Configs, edit{Name: c.Name, Op: kmsg.IncrementalAlterConfigOpSet, Value: c.Value})
+		}
+		incremental.Resources = append(incremental.Resources, resource)
+	}
+	var results kmsg.IncrementalAlterConfigsResponse
+	AlterConfigs(ctx, call, incremental, &results)
+	for _, r := range results.Resources {
+		resp.Resources = append(resp.Resources, kmsg.AlterConfigsResponseResource(r))
+	}
+}
+
+// alter changes the settings of a topic at the broker groups where they differ. brokerHours is the result of shortestHours.
+func alter(ctx context.Context, a *admin.Conn, topic string, edits []edit, brokerHours int64, validateOnly bool) error {
+	editing := &change.EditTopic{Topic: topic, Edit: func(cfg *protocol.TopicConfig) (*protocol.TopicConfig, error) {
 		old := cfg.Attributes
-		hours, err := alteredHours(old, edits)
+		hours, err := alteredHours(old, edits, brokerHours)
 		cfg.Attributes = map[string]string{}
 		if err != nil || hours == ownHours(old) || !topicadmin.SetRetention(cfg.Attributes, old, hours) {
 			return nil, err
 		}
 		return cfg, nil
 	}}
-	plan, err := change.Make(ctx, a, admin.Target{}.Around(topic), edit, change.Unasked)
+	plan, err := change.Make(ctx, a, admin.Target{}.Around(topic), editing, change.Unasked)
 	if err != nil {
 		return err
 	}
@@ -135,7 +170,7 @@ func ownHours(attributes map[string]string) int64 {
 }
 
 // alteredHours returns the value of reserve.time after some edits, or 0 for none.
-func alteredHours(attributes map[string]string, edits []kmsg.IncrementalAlterConfigsRequestResourceConfig) (int64, error) {
+func alteredHours(attributes map[string]string, edits []edit, brokerHours int64) (int64, error) {
 	// A compacted topic shows its one time under two names, so both must be lowered to shorten it.
 	compacted, hours := protocol.IsCompacted(attributes), ownHours(attributes)
 	s := settings{compacted: compacted, retention: hours, tombstones: hours, lag: hours}
@@ -152,5 +187,11 @@ func alteredHours(attributes map[string]string, edits []kmsg.IncrementalAlterCon
 	if s.compacted != compacted {
 		return 0, backend.Refuse(kerr.InvalidConfig, "%s cannot change to or from compact: create a new topic, and copy the records", cleanupPolicy)
 	}
-	return s.reserveHours(), nil
+	if !s.endless && !slices.ContainsFunc(edits, func(e edit) bool { return slices.Contains(timeSettings, e.Name) }) {
+		return hours, nil
+	}
+	if topicadmin.RetentionOf(attributes, "").Source == topicadmin.RetentionOfTier {
+		brokerHours = protocol.EndlessRetention
+	}
+	return s.reserveHours(brokerHours), nil
 }

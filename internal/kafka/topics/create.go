@@ -29,10 +29,22 @@ const defaultPartitions = 1
 // Create serves CreateTopics. Replication factors and assignments are accepted, but the broker groups decide on replicas.
 func Create(ctx context.Context, call *backend.Call, req *kmsg.CreateTopicsRequest, resp *kmsg.CreateTopicsResponse) {
 	each := changes{call: call, actions: auth.Create, count: len(req.Topics)}
+	named := map[string]int{}
 	for _, t := range req.Topics {
+		named[t.Topic]++
+	}
+	for _, t := range req.Topics {
+		times := named[t.Topic]
+		if times == 0 { // Each name gets one result.
+			continue
+		}
+		delete(named, t.Topic)
 		result := kmsg.NewCreateTopicsResponseTopic()
 		result.Topic = t.Topic
 		result.ErrorCode, result.ErrorMessage = each.run(ctx, t.Topic, func(ctx context.Context, stored string) error {
+			if times > 1 {
+				return backend.Refuse(kerr.InvalidRequest, "the request names the topic %s %d times", t.Topic, times)
+			}
 			c, err := creationOf(&t)
 			if err != nil {
 				return err
@@ -55,7 +67,7 @@ func Create(ctx context.Context, call *backend.Call, req *kmsg.CreateTopicsReque
 // AutoCreate creates a topic with the default settings, unless it exists or the brokers have reached autoCreateTopicLimit.
 // stored is its stored name. The caller checks the client's right, and whether topics may be created by use.
 func AutoCreate(ctx context.Context, call *backend.Call, stored string) error {
-	c := creation{call: call, topic: stored, partitions: defaultPartitions, attributes: settings{}.attributes(), byUse: true}
+	c := creation{call: call, topic: stored, partitions: defaultPartitions, byUse: true}
 	err := finish(ctx, call, stored, func(ctx context.Context, _ string) error { return c.run(ctx) })
 	if errors.Is(err, kerr.TopicAlreadyExists) {
 		return nil
@@ -68,14 +80,16 @@ type creation struct {
 	call         *backend.Call
 	topic        string
 	partitions   int
-	attributes   map[string]string
+	settings     settings
 	validateOnly bool
 	byUse        bool
 
-	masters []master // is set by run
+	// run sets these fields.
+	masters    []master
+	attributes map[string]string
 }
 
-// creationOf returns the partitions and attributes that a request asks for.
+// creationOf returns the partitions and settings that a request asks for.
 func creationOf(t *kmsg.CreateTopicsRequestTopic) (*creation, error) {
 	c := &creation{partitions: int(t.NumPartitions)}
 	switch {
@@ -88,13 +102,11 @@ func creationOf(t *kmsg.CreateTopicsRequestTopic) (*creation, error) {
 	case t.NumPartitions == -1:
 		c.partitions = defaultPartitions
 	}
-	var s settings
 	for _, config := range t.Configs {
-		if err := s.set(config.Name, config.Value); err != nil {
+		if err := c.settings.set(config.Name, config.Value); err != nil {
 			return nil, err
 		}
 	}
-	c.attributes = s.attributes()
 	return c, nil
 }
 
@@ -111,6 +123,7 @@ func (c *creation) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	c.attributes = c.settings.attributes(shortestHours(c.masters))
 	c.attributes[protocol.AttrQueueNumbers] = numbers.String()
 	template := protocol.NewTopicConfig(c.topic)
 	template.Attributes = c.attributes

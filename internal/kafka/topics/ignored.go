@@ -10,19 +10,24 @@ import (
 )
 
 // ignored has the settings that are accepted without an effect. They tune Kafka's files or replicas, or would only
-// remove or refuse messages sooner.
+// remove or refuse messages sooner. The list must be complete: if MirrorMaker cannot create a topic, its producer does so
+// with the default retention.
 var ignored = map[string]valueForm{
 	"compression.gzip.level":                  wholeNumber,
 	"compression.lz4.level":                   wholeNumber,
 	"compression.type":                        oneOf("producer", "uncompressed", "gzip", "snappy", "lz4", "zstd"),
 	"compression.zstd.level":                  wholeNumber,
+	"errors.deadletterqueue.group.enable":     boolean,
 	"file.delete.delay.ms":                    wholeNumber,
+	"flush.messages":                          wholeNumber,
+	"flush.ms":                                wholeNumber,
 	"follower.replication.throttled.replicas": anyText,
 	"index.interval.bytes":                    wholeNumber,
 	"leader.replication.throttled.replicas":   anyText,
 	"local.retention.bytes":                   wholeNumber,
 	"local.retention.ms":                      wholeNumber,
 	"max.compaction.lag.ms":                   wholeNumber,
+	"max.decompressed.message.bytes":          wholeNumber,
 	"max.message.bytes":                       wholeNumber,
 	"message.downconversion.enable":           boolean,
 	"message.format.version":                  anyText,
@@ -32,6 +37,10 @@ var ignored = map[string]valueForm{
 	"min.cleanable.dirty.ratio":               ratio,
 	"min.insync.replicas":                     count,
 	"preallocate":                             boolean,
+	"remote.copy.lag.bytes":                   wholeNumber,
+	"remote.copy.lag.ms":                      wholeNumber,
+	"remote.log.copy.disable":                 boolean,
+	"remote.log.delete.on.disable":            boolean,
 	"remote.storage.enable":                   boolean,
 	"retention.bytes":                         wholeNumber,
 	"segment.bytes":                           wholeNumber,

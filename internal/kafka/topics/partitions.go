@@ -126,3 +126,11 @@ func missingQueues(
 // ListReassignments serves ListPartitionReassignments. A partition never moves to another broker group, so there are none.
 func ListReassignments(context.Context, *backend.Call, *kmsg.ListPartitionReassignmentsRequest, *kmsg.ListPartitionReassignmentsResponse) {
 }
+
+// DescribeLogDirs serves DescribeLogDirs, without which consoles show the cluster as offline. All partitions share one log,
+// so none has a size. Java's client takes a response without a directory for a refusal.
+func DescribeLogDirs(_ context.Context, _ *backend.Call, _ *kmsg.DescribeLogDirsRequest, resp *kmsg.DescribeLogDirsResponse) {
+	dir := kmsg.NewDescribeLogDirsResponseDir()
+	dir.Dir = "commitlog"
+	resp.Dirs = append(resp.Dirs, dir)
+}

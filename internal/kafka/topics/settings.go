@@ -33,7 +33,8 @@ const (
 const (
 	// dedupWindow outlasts the repeats of Kafka's producers, which give up after two minutes by default.
 	dedupWindow = "5m"
-	// defaultTombstoneHours is Kafka's default of delete.retention.ms.
+	// These are Kafka's defaults of retention.ms and delete.retention.ms.
+	defaultRetentionHours = 7 * 24
 	defaultTombstoneHours = 24
 
 	hourMillis = int64(time.Hour / time.Millisecond)
@@ -43,7 +44,9 @@ const (
 type settings struct {
 	// compacted is true for the policy "compact" alone. With "compact,delete", keys expire, which they never do in a
 	// compacted topic. So that policy gets an ordinary topic, which keeps every value for the retention time.
-	compacted                  bool
+	compacted bool
+	// endless is true for the empty policy, with which Kafka removes nothing.
+	endless                    bool
 	retention, tombstones, lag int64
 }
 
@@ -59,7 +62,7 @@ func (s *settings) set(name string, value *string) error {
 		if value != nil && !form.accepts(strings.TrimSpace(*value)) {
 			return invalid(form.want)
 		}
-	case !known:
+	case !known && value != nil: // MirrorMaker deletes every setting that has its default at the source.
 		return backend.Refuse(kerr.InvalidConfig, "Goddard has no topic setting %.100q: leave it out", name)
 	case value == nil && hours != nil:
 		*hours = 0
@@ -69,6 +72,8 @@ func (s *settings) set(name string, value *string) error {
 		if *value != "CreateTime" {
 			return invalid("CreateTime, because records keep the time that their producer gave them")
 		}
+	case name == cleanupPolicy && strings.TrimSpace(*value) == "":
+		s.compacted, s.endless = false, true
 	case name == cleanupPolicy:
 		s.compacted = true
 		for policy := range strings.SplitSeq(*value, ",") {
@@ -97,23 +102,41 @@ func hoursOf(ms int64) int64 {
 
 // reserveHours returns the value of the attribute reserve.time, or 0 for none. In a compacted topic, that is how long
 // tombstones and replaced values stay, and Kafka does not apply retention.ms either.
-func (s settings) reserveHours() int64 {
-	if !s.compacted {
+// brokerHours is the time that applies without the attribute.
+func (s settings) reserveHours(brokerHours int64) int64 {
+	usual := int64(defaultRetentionHours)
+	switch {
+	case s.endless:
+		return protocol.EndlessRetention
+	case !s.compacted && s.retention > 0:
 		return s.retention
+	case s.compacted && (s.tombstones > 0 || s.lag > 0):
+		return max(cmp.Or(s.tombstones, defaultTombstoneHours), s.lag)
+	case s.compacted:
+		usual = defaultTombstoneHours
 	}
-	if s.tombstones == 0 && s.lag == 0 {
+	if brokerHours >= usual {
 		return 0
 	}
-	return max(cmp.Or(s.tombstones, defaultTombstoneHours), s.lag)
+	return usual
+}
+
+// shortestHours returns the shortest time for which one of the masters keeps a topic that has no time of its own.
+func shortestHours(masters []master) int64 {
+	shortest := int64(protocol.EndlessRetention)
+	for _, m := range masters {
+		shortest = min(shortest, m.number("fileReservedTime"))
+	}
+	return shortest
 }
 
 // attributes returns the attributes of a new topic.
-func (s settings) attributes() map[string]string {
+func (s settings) attributes(brokerHours int64) map[string]string {
 	attributes := map[string]string{protocol.AttrDedupWindow: dedupWindow}
 	if s.compacted {
 		attributes["cleanup.policy"] = "COMPACTION"
 	}
-	if hours := s.reserveHours(); hours > 0 {
+	if hours := s.reserveHours(brokerHours); hours > 0 {
 		attributes[attr.ReserveTime] = strconv.FormatInt(hours, 10)
 	}
 	return attributes
@@ -162,6 +185,7 @@ func topicSettings(attributes map[string]string, m master) []setting {
 // brokerSettings returns the settings of a master under the names that Kafka's brokers have for them.
 func brokerSettings(m master) []setting {
 	const fixed = kmsg.ConfigSourceStaticBrokerConfig
+	hours := max(m.number("fileReservedTime"), defaultRetentionHours)
 	return []setting{
 		{"auto.create.topics.enable", m.settings["autoCreateTopicEnable"], kmsg.ConfigTypeBoolean, fixed},
 		{"default.replication.factor", "1", kmsg.ConfigTypeInt, fixed},
@@ -169,7 +193,7 @@ func brokerSettings(m master) []setting {
 		{"log.cleanup.policy", "delete", kmsg.ConfigTypeList, fixed},
 		{"log.message.timestamp.type", "CreateTime", kmsg.ConfigTypeString, fixed},
 		{"log.retention.bytes", "-1", kmsg.ConfigTypeLong, fixed},
-		{"log.retention.ms", millis(topicadmin.RetentionOf(nil, m.settings["fileReservedTime"])), kmsg.ConfigTypeLong, fixed},
+		{"log.retention.ms", millis(topicadmin.Retention{Hours: &hours}), kmsg.ConfigTypeLong, fixed},
 		{"message.max.bytes", m.settings["maxMessageSize"], kmsg.ConfigTypeInt, fixed},
 		{"min.insync.replicas", "1", kmsg.ConfigTypeInt, fixed},
 		{"num.partitions", strconv.Itoa(defaultPartitions), kmsg.ConfigTypeInt, fixed},

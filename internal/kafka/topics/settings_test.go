@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -28,13 +29,15 @@ func TestSettingsKeepMessagesLongEnough(t *testing.T) {
 	t.Parallel()
 	const endless = "1073741824"
 	for text, want := range map[string]struct{ policy, hours string }{
-		"":                                 {},
+		"":                                 {hours: "168"},
+		"cleanup.policy=":                  {hours: endless},
+		"flush.messages=1 retention.ms=-1": {hours: endless},
 		"retention.ms=0":                   {hours: "1"},
 		"retention.ms=3600000":             {hours: "1"},
 		"retention.ms=3600001":             {hours: "2"},
 		"retention.ms=-1":                  {hours: endless},
 		"retention.ms=9223372036854775807": {hours: endless},
-		"retention.bytes=1 segment.ms=1 delete.retention.ms=1":  {},
+		"retention.bytes=1 segment.ms=1 delete.retention.ms=1":  {hours: "168"},
 		"cleanup.policy=compact retention.ms=-1":                {policy: "COMPACTION"},
 		"cleanup.policy=compact delete.retention.ms=7200000":    {"COMPACTION", "2"},
 		"cleanup.policy=compact min.compaction.lag.ms=0":        {"COMPACTION", "24"},
@@ -45,8 +48,31 @@ func TestSettingsKeepMessagesLongEnough(t *testing.T) {
 		s, err := parse(text)
 		wanted := map[string]string{"dedup.window": dedupWindow, "cleanup.policy": want.policy, "reserve.time": want.hours}
 		maps.DeleteFunc(wanted, func(_, value string) bool { return value == "" })
-		if got := s.attributes(); err != nil || !maps.Equal(got, wanted) {
+		if got := s.attributes(72); err != nil || !maps.Equal(got, wanted) {
 			t.Errorf("%s: %v, %v; want %v", text, got, err, wanted)
+		}
+	}
+}
+
+func TestAlteredTimes(t *testing.T) {
+	t.Parallel()
+	deleted := func(name string) edit { return edit{Name: name, Op: kmsg.IncrementalAlterConfigOpDelete} }
+	own, compacted := map[string]string{"reserve.time": "720"}, map[string]string{"cleanup.policy": "COMPACTION"}
+	for name, c := range map[string]struct {
+		attributes        map[string]string
+		edits             []edit
+		brokerHours, want int64
+	}{
+		"a copy by MirrorMaker":        {nil, []edit{deleted("flush.ms"), deleted("of.tomorrow"), {Name: retention, Value: new("2592000000")}}, 72, 720},
+		"back to the default":          {own, []edit{deleted(retention)}, 72, 168},
+		"the brokers keep longer":      {own, []edit{deleted(retention)}, 200, 0},
+		"another setting":              {nil, []edit{{Name: "segment.ms", Value: new("1")}}, 72, 0},
+		"a tiered topic":               {map[string]string{"tiered.local.time": "1"}, []edit{deleted(retention)}, 72, 0},
+		"tombstones at a short broker": {compacted, []edit{deleted(tombstoneRetention)}, 2, 24},
+		"tombstones at a usual broker": {compacted, []edit{deleted(tombstoneRetention)}, 72, 0},
+	} {
+		if got, err := alteredHours(c.attributes, c.edits, c.brokerHours); err != nil || got != c.want {
+			t.Errorf("%s: got %d hours and %v, want %d", name, got, err, c.want)
 		}
 	}
 }
@@ -54,8 +80,8 @@ func TestSettingsKeepMessagesLongEnough(t *testing.T) {
 func TestRefusedSettings(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{
-		"retention.ms=-2", "retention.ms=soon", "delete.retention.ms=-1", "cleanup.policy=", "cleanup.policy=none",
-		"message.timestamp.type=LogAppendTime", "flush.messages=1", "retention.hours=5",
+		"retention.ms=-2", "retention.ms=soon", "delete.retention.ms=-1", "cleanup.policy=none",
+		"message.timestamp.type=LogAppendTime", "flush.messages=all", "retention.hours=5",
 	} {
 		if _, err := parse(text); !errors.Is(err, kerr.InvalidConfig) {
 			t.Errorf("%s: %v", text, err)

@@ -294,7 +294,7 @@ func testOtherProtocolTypeIsPassedOn(t *testing.T) {
 		t.Fatalf("got %+v and %+v", joined, synced)
 	}
 	w.wantJoinRefused(kerr.InconsistentGroupProtocol, "workers")
-	if got := w.groups(); got != "workers:connect:Stable" {
+	if got := groups([]wire{w}); got != "workers:connect:Stable" {
 		t.Errorf("listed as %q", got)
 	}
 }

@@ -196,16 +196,29 @@ func (s *site) awaitStable(w wire, group string, members int) {
 	})
 }
 
-// groups returns the list of groups, each as NAME:TYPE:STATE.
-func (w wire) groups(states ...string) string {
-	w.t.Helper()
-	resp := ask[*kmsg.ListGroupsResponse](w, &kmsg.ListGroupsRequest{Version: 5, StatesFilter: states})
-	wantCode(w.t, "ListGroups", resp.ErrorCode, nil)
+// groups adds up the lists of groups at some endpoints. It returns each group as NAME:TYPE:STATE.
+func groups(endpoints []wire, states ...string) string {
 	var all []string
-	for _, g := range resp.Groups {
-		all = append(all, g.Group+":"+g.ProtocolType+":"+g.GroupState)
+	for _, w := range endpoints {
+		w.t.Helper()
+		resp := ask[*kmsg.ListGroupsResponse](w, &kmsg.ListGroupsRequest{Version: 5, StatesFilter: states})
+		wantCode(w.t, "ListGroups", resp.ErrorCode, nil)
+		for _, g := range resp.Groups {
+			all = append(all, g.Group+":"+g.ProtocolType+":"+g.GroupState)
+		}
 	}
+	slices.Sort(all)
 	return strings.Join(all, " ")
+}
+
+// dialAll returns a connection of a user to each server. Without access control, any user is accepted.
+func (s *site) dialAll(user string) (all []wire) {
+	s.t.Helper()
+	for i := range s.Servers {
+		all = append(all, s.dial(i))
+		wantCode(s.t, "the login of "+user, all[i].logIn(user, secretKey), nil)
+	}
+	return all
 }
 
 func (w wire) deleteGroup(want *kerr.Error, group string) {

@@ -254,7 +254,7 @@ func testGroupTools(t *testing.T) {
 	w.commit(nil, m, "orders", "", 1, 2)
 	w.commit(nil, m, "clicks", "", 3)
 	w.commit(nil, outsider("flink"), "clicks", "", 4, 5)
-	listed, stable := w.groups(), w.groups("stable")
+	listed, stable := groups(s.dialAll("tool")), groups(s.dialAll("tool"), "stable")
 	if listed != "data.lake:consumer:Stable flink:consumer:Empty" || stable != "data.lake:consumer:Stable" {
 		t.Errorf("listed as %q and %q", listed, stable)
 	}
@@ -322,7 +322,8 @@ func testRightsToGroups(t *testing.T) {
 
 	blue.commit(nil, blue.join("billing", "", "orders"), "orders", "", 3)
 	root.wantCommitted("billing", "orders", 1)
-	if ofLake, ofBlue := lake.groups(), blue.groups(); ofLake != "lake:consumer:Stable" || ofBlue != "billing:consumer:Stable" {
+	ofLake, ofBlue := groups(s.dialAll("lake")), groups(s.dialAll("blue"))
+	if ofLake != "lake:consumer:Stable" || ofBlue != "billing:consumer:Stable" {
 		t.Errorf("the users see %q and %q", ofLake, ofBlue)
 	}
 	if v := s.view("blue%billing"); len(v.Members) != 1 {

@@ -109,6 +109,11 @@ func testCreateAndDeleteTopics(t *testing.T) {
 	w.wantPartitions("shop.orders", 5)
 	w.createTopic(kerr.TopicAlreadyExists, "shop.orders", 5)
 	w.createTopic(kerr.TopicAlreadyExists, "shop.orders", 6)
+	twice := creation("twice", 1)
+	twice.Topics = append(twice.Topics, twice.Topics...)
+	if got := ask[*kmsg.CreateTopicsResponse](w, twice).Topics; len(got) != 1 || got[0].ErrorCode != kerr.InvalidRequest.Code {
+		t.Errorf("a topic that is named twice: %+v", got)
+	}
 	w.createTopic(kerr.InvalidPartitions, "none", 0)
 	w.createTopic(kerr.InvalidPartitions, "many", 1<<30)
 	w.createTopic(kerr.InvalidConfig, "odd", 1, "retention.hours=1")
@@ -126,6 +131,7 @@ func testCreateAndDeleteTopics(t *testing.T) {
 	if got := w.partitionCount("by.use", true); got != 1 {
 		t.Errorf("a topic that is created by use has %d partitions", got)
 	}
+	w.wantSettings(kmsg.ConfigResourceTypeTopic, "by.use", "retention.ms=604800000")
 	s.run("config set autoCreateTopicLimit=1")
 	if got := w.partitionCount("too.many", true); got != 0 {
 		t.Errorf("a topic beyond the limit has %d partitions", got)
@@ -145,12 +151,12 @@ func testTopicSettings(t *testing.T) {
 	w.createTopic(nil, "endless", 1, "retention.ms=-1")
 	w.createTopic(nil, "table", 1, "cleanup.policy=compact", "retention.ms=-1")
 	w.createTopic(nil, "windows", 1, "cleanup.policy=compact,delete", "retention.ms=90000000")
-	w.wantSettings(topic, "plain", "cleanup.policy=delete", "retention.ms=172800000")
+	w.wantSettings(topic, "plain", "cleanup.policy=delete", "retention.ms=604800000")
 	w.wantSettings(topic, "short", "retention.ms=3600000")
 	w.wantSettings(topic, "endless", "retention.ms=-1")
 	w.wantSettings(topic, "table", "cleanup.policy=compact", "delete.retention.ms=172800000")
 	w.wantSettings(topic, "windows", "retention.ms=90000000")
-	w.wantSettings(kmsg.ConfigResourceTypeBroker, "1", "log.retention.ms=172800000", "message.max.bytes=4194304")
+	w.wantSettings(kmsg.ConfigResourceTypeBroker, "1", "log.retention.ms=604800000", "message.max.bytes=4194304")
 
 	w.alterSetting(nil, "plain", "retention.ms", "360000001")
 	w.wantSettings(topic, "plain", "retention.ms=363600000")
@@ -159,6 +165,16 @@ func testTopicSettings(t *testing.T) {
 	w.alterSetting(kerr.InvalidConfig, "plain", "cleanup.policy", "compact")
 	w.alterSetting(kerr.InvalidConfig, "table", "cleanup.policy", "compact,delete")
 	w.alterSetting(kerr.UnknownTopicOrPartition, "missing", "retention.ms", "1")
+
+	replace := func(configs ...kmsg.AlterConfigsRequestResourceConfig) {
+		r := kmsg.AlterConfigsRequestResource{ResourceType: topic, ResourceName: "short", Configs: configs}
+		resp := ask[*kmsg.AlterConfigsResponse](w, &kmsg.AlterConfigsRequest{Version: 1, Resources: []kmsg.AlterConfigsRequestResource{r}})
+		wantCode(t, "AlterConfigs", resp.Resources[0].ErrorCode, nil)
+	}
+	replace(kmsg.AlterConfigsRequestResourceConfig{Name: "retention.ms", Value: new("7200000")})
+	w.wantSettings(topic, "short", "retention.ms=7200000")
+	replace()
+	w.wantSettings(topic, "short", "retention.ms=604800000")
 
 	w.createTopic(nil, "tuned", 1, "min.insync.replicas=2", "retention.bytes=-1", "preallocate=TRUE", "min.cleanable.dirty.ratio=0.5",
 		"compression.type=lz4")
