@@ -334,11 +334,10 @@ func TestRemovedDamageIsForgotten(t *testing.T) {
 	t.Parallel()
 	g := startReplicas(t, 2)
 	master, follower := g.replicas[0], g.replicas[1]
-	old := master.server.Broker().Probe().Store
-	master.stop() // it writes to the log all the time
-	b, end := follower.server.Broker(), old.LogEnd()
-	f := b.Probe().Role.Probe().Membership()
-	follower.until("it has the whole log", func() bool { return b.Probe().Store.LogEnd() == end })
+	master.stop() // It writes to the log all the time, and its last record need not reach the follower.
+	follower.until("it copies no more", func() bool { return strings.Contains(follower.log.String(), "disconnected from the master") })
+	b := follower.server.Broker()
+	f, end := b.Probe().Role.Probe().Membership(), b.Probe().Store.LogEnd()
 	if err := f.Lost.Add(replication.LogPart{Begin: end, End: end + 100}, 0); err != nil {
 		t.Fatal(err)
 	}
