@@ -51,10 +51,8 @@ func newRunCommand(cmd *cobra.Command, r roles) *cobra.Command {
 			return unsupportedError(unsupported)
 		}
 		accessFault := cmp.Or(s.accessFault, f.checkChoice(s, cmd, cmd.Name()))
-		if err := errors.Join(accessFault, f.checkVariables(s, r, os.Environ()), s.checkReach(), f.loadDefinitions(s)); err != nil {
-			return err
-		}
-		if err := f.checkJavaStore(s, cmd.Flags()); err != nil {
+		err = errors.Join(accessFault, f.checkVariables(s, r, os.Environ()), s.checkReach(), f.loadDefinitions(s), f.checkJavaStore(s, cmd.Flags()))
+		if err != nil {
 			return err
 		}
 		changes := make(chan node.Changes)

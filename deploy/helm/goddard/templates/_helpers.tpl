@@ -131,6 +131,9 @@ The value of --auth, or "" for off. YAML reads on and off as booleans, and --set
 {{- fail "auth needs clusterKey.secretName, a Secret with the key by which servers and commands authenticate" }}
 {{- end }}
 GODDARD_AUTH: {{ quote . }}
+{{- if eq (toString $.Values.publicMetrics) "true" }}
+GODDARD_PUBLIC_METRICS: true
+{{- end }}
 {{- if $firstKey }}
 GODDARD_FIRST_KEY_FILE: /etc/goddard-first-key/{{ $.Values.firstKey.secretKey | default "key" }}
 {{- end }}
