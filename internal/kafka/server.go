@@ -49,6 +49,7 @@ type Config struct {
 type BrokerSettings struct {
 	Cluster       string
 	Upgraded      bool // is true if the upgrade to the data format with numbered queues is finished
+	Format        int  // is the highest data format whose upgrade is finished
 	AutoCreate    bool // is true if clients may create a topic by using it
 	BodyBytes     int  // limits the body of a message, and a batch
 	PropertyBytes int
@@ -98,6 +99,7 @@ func New(cfg Config) (*Server, error) {
 	cluster := backend.NewCluster(a, self, cfg.NameServers, s.start)
 	s.endpoint = &backend.Endpoint{Cluster: cluster, Guard: cfg.Guard, Quotas: cfg.Quotas, Log: cfg.Logger}
 	s.endpoint.ClusterName = func() string { return cfg.Broker().Cluster }
+	s.endpoint.Format = func() int { return cfg.Broker().Format }
 	return s, nil
 }
 

@@ -108,6 +108,7 @@ func (l *localBrokers) kafkaSettings() kafka.BrokerSettings {
 	return kafka.BrokerSettings{
 		Cluster:       c.Identity.Cluster,
 		Upgraded:      servers[0].Broker().FinishedFormat() >= dataformat.Full,
+		Format:        servers[0].Broker().FinishedFormat(),
 		AutoCreate:    c.Topics.AutoCreate,
 		BodyBytes:     c.Store.BodyLimit(),
 		PropertyBytes: c.Store.PropertyLimit(),

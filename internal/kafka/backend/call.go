@@ -29,6 +29,8 @@ type Endpoint struct {
 	Log     *slog.Logger
 	// ClusterName returns the cluster of this server's brokers. The name servers may know further clusters.
 	ClusterName func() string
+	// Format returns the highest data format whose upgrade is finished.
+	Format func() int
 
 	refusals [256]faultlog.Fault // limit the lines in the log, for each error code
 }

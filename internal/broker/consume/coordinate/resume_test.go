@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/routing/coordinator"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -37,7 +38,8 @@ func (l *testLog) Record(_ string, change []byte) {
 }
 
 func storageOn(disk *faultfs.Disk, log Log) Storage {
-	return Storage{Logger: slog.New(slog.DiscardHandler), FS: disk, Dir: "/", Log: log}
+	_ = vfs.CreateDir(disk, "/config") // A test that needs it fails later.
+	return Storage{Logger: slog.New(slog.DiscardHandler), FS: disk, Dir: "/config", Log: log}
 }
 
 // restart replaces the coordinator with one that has only the file.
@@ -172,7 +174,7 @@ func TestNothingIsSavedBeforeTheUpgradeIsFinished(t *testing.T) {
 		j := f.settle(request("", ""))[0]
 		f.restart()
 		f.want(protocol.ErrUnknownMember, f.commit(j))
-		if files, err := f.disk.ReadDir("/"); err != nil || len(files) > 0 {
+		if files, err := f.disk.ReadDir("/config"); err != nil || len(files) > 0 {
 			t.Errorf("the disk has %v, %v", files, err)
 		}
 	})

@@ -72,7 +72,9 @@ func (r *Reader) Read(client multiread.Client, queues []multiread.Queue, limit i
 func (r *Reader) bounds(q multiread.Queue) multiread.Result {
 	t := r.Topics.Get(q.Topic)
 	switch {
-	case t == nil || q.ID < 0 || q.ID >= t.ReadQueueNums || !protocol.IsNumbered(t.Attributes):
+	case t == nil || q.ID < 0 || q.ID >= t.ReadQueueNums:
+		return multiread.Result{Status: multiread.NoQueue}
+	case !protocol.IsNumbered(t.Attributes) && !q.AsksForBounds(): // The reader has the numbers of a deleted topic.
 		return multiread.Result{Status: multiread.NoQueue}
 	case !protocol.CanRead(t.Perm) || !protocol.CanRead(r.Perm()):
 		return multiread.Result{Status: multiread.Forbidden}
