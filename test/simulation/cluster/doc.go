@@ -30,6 +30,8 @@
 //   - A numbered queue keeps its number. The check is in operation_numbers_test.go.
 //   - Kafka's clients get the same guarantees. A record keeps its partition, an idempotent producer's repeats are stored
 //     once, and a group never skips a record. The further checks are in model_kafka_test.go.
+//   - The members of a Kafka group keep their partitions through restarts and failovers. The check is in
+//     traffic_kafka_steady_test.go.
 //   - Messages with the same sharding key go to the same queue of their topic. A consumer group that consumes in order
 //     gets these messages in the order in which they were sent.
 //   - In a canary release, a second consumer group (a lane) takes over some messages of a group. Exactly one of the two

@@ -57,6 +57,9 @@ var fixedRuns = []struct {
 	{1, "three-groups,backlogs-small-disk,kill,crash-point"},
 	{1, "one-group,kafka,kill,cut,elect"},
 	{1, "three-groups,kafka,resize,drain,lag,restart,power-loss"},
+	{1, "single,kafka-steady,kill,restart"},
+	{1, "three-groups,kafka-steady,kill,restart,elect"},
+	{1, "one-replica,kafka-steady,restart"},
 	{1, "single,drill,normal,transactions,http-consumers"},
 	{1046, "three-groups,definitions,ordered,pop,restart,settings,timed,users"},                                    // a new master restarts at once
 	{2054, "one-group,by-key,dedup,definitions,full-disk,kill,normal,pop,scheduled-backup,stale-file,timed,users"}, // a deletion meets a full disk

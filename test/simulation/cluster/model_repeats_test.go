@@ -106,8 +106,6 @@ func (o *model) repeatLocked(g *group, m *message, d delivery) *rule {
 		return ruleNoCommit
 	case o.elections.overlap(r.first, saved) && slices.ContainsFunc(o.losses, func(l loss) bool { return l.rule == ruleMirror }):
 		return ruleForcedSite
-	case g.kafka && o.elections.overlap(r.first.Add(-aftermath), saved):
-		return ruleJoinAgain
 	case g.members > 1 && !g.ordered:
 		for _, list := range []periods{o.restarts, o.growths, o.faults, m.topic.changes, g.pauses} {
 			if list.overlap(r.first.Add(-rebalanceTime), saved) {

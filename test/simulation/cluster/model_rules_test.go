@@ -80,8 +80,6 @@ var (
 		"A queue moves to another member, which starts at the committed offset.")
 	ruleForcedSite = newFeatureRule("election after a forced promotion", "internals/mirrors.md",
 		"A master is elected within the 72 hours. | Groups go back to their committed offsets again.")
-	ruleJoinAgain = newFeatureRule("Kafka's members join again", "develop/kafka.md",
-		"After a failover, the members join again, and repeat what they had not committed.")
 	ruleReset = newFeatureRule("reset", "develop/pop.md",
 		"An offset reset delivers everything from the new offset on, even acknowledged messages")
 )

@@ -70,6 +70,7 @@ type world struct {
 	applications
 	returning *returningMember // of the feature broadcast
 	families  []*laneFamily
+	steady    []*steadyMember // of the feature kafka-steady
 	operator  *virtual.Process
 	session   atomic.Pointer[admin.Conn]
 	scripted  atomic.Pointer[func(*server, *node.Config)] // see configureNextStarts
