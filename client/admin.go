@@ -15,7 +15,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
-	"github.com/goddard-mq/goddard/internal/transport/signing"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -62,7 +61,7 @@ func NewAdmin(options ...AdminOption) (*Admin, error) {
 	}
 	a, err := admin.New(admin.Config{
 		NameServers: cfg.cluster.nameServers, Timeout: cfg.cluster.callTimeout, Logger: cfg.cluster.logger, TLS: cfg.cluster.tls,
-		Dial: cfg.cluster.dialer(), Credentials: signing.Credentials(cfg.cluster.credentials),
+		Dial: cfg.cluster.dialer(), CurrentCredentials: cfg.cluster.credentials.current,
 	})
 	if err != nil {
 		return nil, invalid(op, err)

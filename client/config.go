@@ -31,7 +31,7 @@ type clusterConfig struct {
 	routeRefresh time.Duration
 	heartbeat    time.Duration
 	callTimeout  time.Duration
-	credentials  Credentials
+	credentials  credentialSource
 	namespace    string
 	lookup       func(ctx context.Context, host string) ([]string, error) // resolves a host name
 }

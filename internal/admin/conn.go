@@ -38,6 +38,8 @@ type Config struct {
 	Dial     func(ctx context.Context, addr string) (net.Conn, error)
 	// Credentials sign all requests. The zero value sends no signatures.
 	Credentials signing.Credentials
+	// CurrentCredentials, if set, replaces Credentials. It is called for each request.
+	CurrentCredentials func() signing.Credentials
 	// Notice is called with what the user should know although it is no error: that a change waits for a broker group to get a
 	// master, that a slave is asked instead, that no broker of a group runs, or that a name server does not respond. It may be nil.
 	Notice func(text string)
@@ -64,16 +66,17 @@ type Conn struct {
 // signedConns signs the requests that it sends.
 type signedConns struct {
 	*tunnel.Client
-	credentials signing.Credentials
+	credentials func() signing.Credentials
 }
 
 // Call sends a request to a server and waits for the response. Brokers of RocketMQ 4 leave a field of key queries out of the signature,
 // and later ones do not, so such a query may be sent twice.
 func (c signedConns) Call(ctx context.Context, addr string, req *remoting.Command) (*remoting.Command, error) {
 	req = withForce(ctx, attributed(ctx, req))
-	resp, err := c.Client.Call(ctx, addr, c.credentials.Sign(req))
+	keys := c.credentials()
+	resp, err := c.Client.Call(ctx, addr, keys.Sign(req))
 	if err == nil && req.Code == protocol.QueryMessage && protocol.ErrBadSignatureV4.In(resp.Remark) {
-		return c.Client.Call(ctx, addr, c.credentials.SignExcept(req, protocol.UniqueKeyQuery))
+		return c.Client.Call(ctx, addr, keys.SignExcept(req, protocol.UniqueKeyQuery))
 	}
 	return resp, err
 }
@@ -92,7 +95,10 @@ func New(cfg Config) (*Conn, error) {
 	cfg.Dial = detours.around(cfg.Dial)
 	a := &Conn{detours: detours, timeout: cfg.Timeout, patience: cfg.Patience,
 		live: liveness{servers: map[string]*serverState{}}, notice: cfg.Notice}
-	a.conns = signedConns{tunnel.NewClient(cfg.Dial, wire, func(addr string) bool { return a.servers.Has(addr) }), cfg.Credentials}
+	if cfg.CurrentCredentials == nil {
+		cfg.CurrentCredentials = func() signing.Credentials { return cfg.Credentials }
+	}
+	a.conns = signedConns{tunnel.NewClient(cfg.Dial, wire, func(addr string) bool { return a.servers.Has(addr) }), cfg.CurrentCredentials}
 	if a.timeout <= 0 {
 		a.timeout = defaultTimeout
 	}
@@ -185,7 +191,10 @@ func (a *Conn) Connect(ctx context.Context, addr string) (*remoting.Conn, error)
 }
 
 // Sign returns a request with the signature of Config.Credentials.
-func (a *Conn) Sign(req *remoting.Command) *remoting.Command { return a.conns.credentials.Sign(req) }
+func (a *Conn) Sign(req *remoting.Command) *remoting.Command {
+	keys := a.conns.credentials()
+	return keys.Sign(req)
+}
 
 // Timeout returns the timeout of one request.
 func (a *Conn) Timeout() time.Duration { return a.timeout }

@@ -36,9 +36,12 @@ func (n *node) copyUsers(ctx context.Context) error {
 	}
 	defer func() { _ = a.Close() }()
 	var failed faultlog.Fault
+	var reported time.Time // The master knows the uses of keys until then. Nobody can ask a proxy that runs alone.
 	for ; ctx.Err() == nil; sleep.For(ctx, copyInterval) {
-		users, err := accessadmin.CopyUsers(ctx, a, from)
+		began := n.now()
+		users, err := accessadmin.CopyUsers(ctx, a, from, n.users.Guard().Use(reported))
 		if err == nil {
+			reported = began.Add(-copyInterval)
 			err = n.users.ReplaceAll(ctx, users)
 		}
 		// If the master does not hand out its users, waiting for them is of no use.

@@ -84,7 +84,9 @@ func TestAccess(t *testing.T) {
 			b.do(enter("#check [name=from]", "10.1.1.1"))
 			check(words.allowed)
 			b.screenshot("access-user-"+lang, false)
-			confirm("#keys form button")
+			dialog("retire")
+			b.find("#retire .lost", "127.0.0.1")
+			b.save()
 			expect("the ended key", first, false)
 			for _, disabled := range []bool{true, false} {
 				dialog("change")

@@ -56,6 +56,11 @@ type Check struct {
 	always  bool   // the refusal also counts in log-only mode
 	member  []byte // see AsMember
 	scratch []byte
+
+	// The following fields describe a refusal, see noteMember.
+	named    string // the user that an unauthenticated caller has named
+	group    string
+	consumes bool // the caller lacks the right Sub
 }
 
 var checks = sync.Pool{New: func() any { return new(Check) }}
@@ -84,29 +89,35 @@ func (k *Check) identify(l login) {
 	a := k.lookUp([]byte(l.User))
 	switch {
 	case a == nil:
-	case l.secret != "" && !a.hasSecret(l.secret), l.byAddress && !a.trusted.has(l.source()):
+	case l.secret != "" && a.secret(l.secret) == nil, l.byAddress && !a.trusted.has(l.source()):
 		k.failure = badSignature
 	default:
 		k.accept(a)
 	}
 }
 
-func (a *account) hasSecret(text string) bool {
+// secret returns a valid key of the account, or nil. a may be nil.
+func (a *account) secret(text string) *secret {
+	if a == nil {
+		return nil
+	}
 	for _, s := range a.secrets {
 		if s.text == text {
-			return true
+			return s
 		}
 	}
-	return false
+	return nil
 }
 
 // lookUp returns an account that may log in, or nil.
 func (k *Check) lookUp(name []byte) *account {
 	switch a := k.rules.accounts.get(name); {
 	case a == nil:
-		k.failure = string(protocol.UnknownUser(shown(name))) + "."
+		k.named = shown(name)
+		k.failure = string(protocol.UnknownUser(k.named)) + "."
 		k.keyless = true
 	case a.Disabled:
+		k.named = a.Name
 		k.failure = fmt.Sprintf("User:%s is disabled.", a.Name)
 	default:
 		return a
@@ -162,6 +173,7 @@ func (k *Check) authenticate(name []byte, signedWith func(*secret) bool) {
 	}
 	for _, s := range a.secrets {
 		if signedWith(s) {
+			s.clients.add(k.login.source(), k.guard.cfg.Now())
 			k.login.secret = s.text
 			k.accept(a)
 			return
@@ -172,8 +184,8 @@ func (k *Check) authenticate(name []byte, signedWith func(*secret) bool) {
 		return
 	}
 	k.failure = badSignature
+	k.named = a.Name
 	k.keyless = len(a.secrets) == 0
-	k.scratch = append(k.scratch[:0], a.Name...) // for the refusal
 }
 
 // Certified authenticates the user of a client certificate, unless the request has named a user. name may be "".
@@ -206,7 +218,7 @@ func (k *Check) Known() {
 	}
 	k.refuse(k.failure, "", "")
 	if k.failure == badSignature && k.login.User == "" {
-		k.refusal.Claimed = string(k.scratch)
+		k.refusal.Claimed = k.named
 	}
 }
 
@@ -229,8 +241,15 @@ func (k *Check) Need(actions Actions, kind Kind, name []byte) {
 		}
 		if !r.allows() {
 			k.deny(about.resource(), actions, r)
+			k.consumes = actions == Sub
+			if kind == Group {
+				k.OfMember(string(name))
+			}
 			return
 		}
+	}
+	if kind == Group && actions == Sub && k.account != nil {
+		k.guard.members.read(k.account.Name, name)
 	}
 	if k.holder != nil && !k.login.HasKey && k.login.User != ServerUser { // these rights never end
 		k.holder.remember(k.login, k.scratch)
@@ -294,6 +313,9 @@ func (k *Check) End() error {
 	}
 	g, r, always := k.guard, k.refusal, k.always
 	tooEarly := k.loading && k.keyless
+	if r != nil && !g.cfg.LogOnly && !tooEarly {
+		k.noteMember()
+	}
 	k.release()
 	if r == nil {
 		return nil

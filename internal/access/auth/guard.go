@@ -54,6 +54,8 @@ type Guard struct {
 	holders  sync.Map // maps each Conn with lasting requests to its *holder
 	brokers  sync.Map // the set of the RetryTopics of this process's brokers
 	refusals refusals
+	members  members
+	began    time.Time
 	refused  atomic.Int64
 	loading  atomic.Bool // see SetLoading
 
@@ -70,9 +72,10 @@ func NewGuard(cfg Config) *Guard {
 		cfg.Now = time.Now
 	}
 	g := &Guard{
-		cfg: cfg,
-		log: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)),
-		own: signing.Credentials{AccessKey: ServerUser, SecretKey: NewSecret()},
+		cfg:   cfg,
+		began: cfg.Now(),
+		log:   cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)),
+		own:   signing.Credentials{AccessKey: ServerUser, SecretKey: NewSecret()},
 	}
 	g.refusals.counts = map[Refusal]*RefusalCount{}
 	g.SetUsers(nil)
@@ -200,6 +203,9 @@ func (g *Guard) publishLocked(next *rules, names []string) {
 		prepared[name] = a
 		if a == nil {
 			continue
+		}
+		if current := g.rules.Load(); current != nil {
+			a.keepClients(current.accounts.get([]byte(name)))
 		}
 		for _, k := range a.Keys {
 			if k.Expires.After(now) && (next.expires.IsZero() || k.Expires.Before(next.expires)) {

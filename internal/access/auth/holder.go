@@ -113,10 +113,29 @@ func (g *Guard) review(h *holder, now *rules) {
 	}
 }
 
+// followKeysLocked keeps the connection of a client that has changed its key while it was connected. The rights of a
+// login whose key has ended pass to a login of the same caller with a valid key.
+func (h *holder) followKeysLocked(now *rules) {
+	for old, rights := range h.rights {
+		a := now.accounts.get([]byte(old.User))
+		if old.secret == "" || a.secret(old.secret) != nil {
+			continue
+		}
+		for l := range h.rights {
+			if l.Caller == old.Caller && a.secret(l.secret) != nil {
+				maps.Copy(h.rights[l], rights)
+				delete(h.rights, old)
+				break
+			}
+		}
+	}
+}
+
 // lost returns why a login of a holder may not continue, or "".
 func (g *Guard) lost(h *holder, now *rules) (login, string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	h.followKeysLocked(now)
 	for l, rights := range h.rights {
 		k := Check{guard: g, rules: now}
 		k.identify(l)

@@ -5,7 +5,7 @@ package auth
 
 import (
 	"crypto/subtle"
-	"slices"
+	"net/netip"
 )
 
 // Presented authenticates a caller that has sent its secret key itself, as with SASL PLAIN. The keys of servers do not
@@ -22,12 +22,20 @@ func (k *Check) Presented(name, key string) {
 }
 
 // HasSecret reports whether a text is a valid secret key of a user that may log in. It is for HTTP, where a client sends the key instead of
-// a signature. The keys of servers do not count. g may be nil.
-func (g *Guard) HasSecret(name, key string) bool {
+// a signature. The keys of servers do not count. It records the use of the key. g may be nil.
+func (g *Guard) HasSecret(name, key string, from netip.Addr) bool {
 	if g == nil || key == "" {
 		return false
 	}
 	a := g.rules.Load().accounts.get([]byte(name))
-	return a != nil && !a.Disabled && !a.ofServers &&
-		slices.ContainsFunc(a.secrets, func(s *secret) bool { return subtle.ConstantTimeCompare([]byte(s.text), []byte(key)) == 1 })
+	if a == nil || a.Disabled || a.ofServers {
+		return false
+	}
+	for _, s := range a.secrets {
+		if subtle.ConstantTimeCompare([]byte(s.text), []byte(key)) == 1 {
+			s.clients.add(from, g.cfg.Now())
+			return true
+		}
+	}
+	return false
 }

@@ -20,6 +20,7 @@ import (
 type secret struct {
 	text    string
 	signers sync.Pool
+	clients *keyClients
 }
 
 type signer struct {
@@ -31,7 +32,7 @@ type signer struct {
 }
 
 func newSecret(text string) *secret {
-	s := &secret{text: text}
+	s := &secret{text: text, clients: new(keyClients)}
 	s.signers.New = func() any { return &signer{mac: hmac.New(sha1.New, []byte(text))} }
 	return s
 }

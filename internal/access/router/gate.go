@@ -176,6 +176,8 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 			_ = k.End()
 			return err
 		}
+	} else if r.Rights.Lasts == LongPoll || req.Code == protocol.GetConsumerListByGroup {
+		k.OfMember(g.claimedGroup(req))
 	}
 	// Have the connection closed if the user loses a permission while the request is still in effect, for example while
 	// a long poll waits for messages. Make an exception for a request that a replica has forwarded, because the replica
@@ -198,6 +200,15 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 		k.Lasts(x.Conn)
 	}
 	return k.End()
+}
+
+// claimedGroup returns the full name of the consumer group in a request that has not been translated, or "".
+func (g *Gate) claimedGroup(req *remoting.Command) string {
+	group, name := req.Fields.Text("consumerGroup"), req.Fields.Text(namespace.Field)
+	if group == "" || name == "" || g.Namespaces == nil || g.Namespaces.Mode() != namespace.On {
+		return group
+	}
+	return namespace.Full(name, group)
 }
 
 // ForwardedMark is the remark of a request that a replica has forwarded to its master. A request with this remark

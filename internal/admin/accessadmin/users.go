@@ -70,9 +70,14 @@ func Refusals(ctx context.Context, a *admin.Conn, t admin.Target) ([]auth.Refusa
 
 // UsersWithSecrets returns the users of a broker of Goddard or of RocketMQ 5. skipped reports the users of a Java broker that are left out.
 func UsersWithSecrets(ctx context.Context, a *admin.Conn, b admin.Broker) (users []auth.User, skipped, err error) {
+	return usersWithSecrets(ctx, a, b, nil)
+}
+
+// usersWithSecrets is UsersWithSecrets with a body for the request, or nil.
+func usersWithSecrets(ctx context.Context, a *admin.Conn, b admin.Broker, body any) (users []auth.User, skipped, err error) {
 	req := &remoting.Command{Code: protocol.ListUsers}
 	req.Fields.Add("secrets", "true")
-	listing, err := userrequest.Ask[auth.Listing](ctx, a, b, req, nil)
+	listing, err := userrequest.Ask[auth.Listing](ctx, a, b, req, body)
 	if !admin.IsCode(err, protocol.RequestCodeNotSupported) {
 		return listing.Users, nil, err
 	}
@@ -88,14 +93,15 @@ func UsersWithSecrets(ctx context.Context, a *admin.Conn, b admin.Broker) (users
 	return users, skipped, nil
 }
 
-// CopyUsers returns the users of the first master of a target that answers, with their secret keys.
-func CopyUsers(ctx context.Context, a *admin.Conn, t admin.Target) (users []auth.User, err error) {
+// CopyUsers returns the users of the first master of a target that answers, with their secret keys. It tells that
+// master how the caller's own clients have used the keys.
+func CopyUsers(ctx context.Context, a *admin.Conn, t admin.Target, use auth.Use) (users []auth.User, err error) {
 	masters, err := a.Masters(ctx, t)
 	for _, b := range masters {
 		if b.Unreachable() != nil {
 			continue
 		}
-		if users, _, err = UsersWithSecrets(ctx, a, b); err == nil {
+		if users, _, err = usersWithSecrets(ctx, a, b, use); err == nil {
 			break
 		}
 		err = fmt.Errorf("%s: %w", b, err)

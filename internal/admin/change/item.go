@@ -17,11 +17,12 @@ const (
 	DeadLetters  Kind = "dead-letters"
 	Timed        Kind = "timed"
 	Transactions Kind = "transactions"
-	Keys         Kind = "keys"   // the secret keys of a user
-	Stored       Kind = "stored" // messages, whether or not they were read
-	Again        Kind = "again"  // messages that a group consumes again
-	Resend       Kind = "resend" // dead letters to resend
-	Resent       Kind = "resent" // dead letters that were resent before
+	Keys         Kind = "keys"    // the secret keys of a user
+	Clients      Kind = "clients" // the hosts that use a key
+	Stored       Kind = "stored"  // messages, whether or not they were read
+	Again        Kind = "again"   // messages that a group consumes again
+	Resend       Kind = "resend"  // dead letters to resend
+	Resent       Kind = "resent"  // dead letters that were resent before
 )
 
 // Item is a count in a plan.

@@ -91,8 +91,12 @@ func Events(ctx context.Context, a *admin.Conn, q Query) (*Timeline, error) {
 	return t, err
 }
 
-// readTimeline queries the name servers and then, because those may run without brokers, the brokers. via is the first one that has answered.
 func readTimeline(ctx context.Context, a *admin.Conn, q Query) (t *Timeline, via string, err error) {
+	return askToGather[Timeline](ctx, a, protocol.GetClusterEvents, q)
+}
+
+// askToGather queries the name servers and then, because those may run without brokers, the brokers. via is the first one that has answered.
+func askToGather[T any](ctx context.Context, a *admin.Conn, code int32, q Query) (t *T, via string, err error) {
 	nameServers, err := a.NameServers(ctx)
 	if err != nil {
 		return nil, "", err
@@ -100,9 +104,9 @@ func readTimeline(ctx context.Context, a *admin.Conn, q Query) (t *Timeline, via
 	settled := func(addr string) bool {
 		var body []byte
 		if _, err = a.Call(ctx, addr, &remoting.Command{Code: protocol.GetServerIdentity}); err == nil { // a hung server costs only the short timeout
-			body, err = Call(a.CallUntilDone).Ask(ctx, a.Timeout()+SearchTimeout, addr, protocol.GetClusterEvents, q)
+			body, err = Call(a.CallUntilDone).Ask(ctx, a.Timeout()+SearchTimeout, addr, code, q)
 		}
-		if t, via = new(Timeline), addr; err == nil {
+		if t, via = new(T), addr; err == nil {
 			err = json.Unmarshal(body, t)
 		}
 		return err == nil || admin.IsCode(err, protocol.NoPermission) || admin.IsCode(err, protocol.InvalidParameter)

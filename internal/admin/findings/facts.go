@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
@@ -86,6 +87,8 @@ type Report struct {
 	History History `json:"history"`
 	// Sightings has those of the query with their beginnings. Without Query.View, it has any of the caller's host.
 	Sightings []Sighting `json:"sightings,omitempty"`
+	// Refused has the recent refusals that concern consumer groups which the caller may see.
+	Refused []auth.GroupRefusal `json:"refused,omitempty"`
 	// Confinement is the namespace to which the caller is confined, or "".
 	Confinement string `json:"confinement,omitempty"`
 	// CertificateEnd is when the first certificate of the server expires. It is zero if there is none.
@@ -240,6 +243,16 @@ func Reports(ctx context.Context, a *admin.Conn, infos []clusteradmin.NodeInfo, 
 		}
 	}
 	return reportsAt(ctx, a, addrs, q)
+}
+
+// ReportsOf is Reports for a caller that has not asked the brokers who they are.
+func ReportsOf(ctx context.Context, a *admin.Conn, t admin.Target) []Report {
+	nodes, _ := a.Nodes(ctx, t) // An error costs only details.
+	var addrs []string
+	for _, n := range nodes {
+		addrs = append(addrs, n.Addr)
+	}
+	return reportsAt(ctx, a, addrs, Query{})
 }
 
 func respondingServers(s *clusteradmin.ClusterState) []string {

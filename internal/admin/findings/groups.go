@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
@@ -103,14 +104,24 @@ func (j *judgement) consumers() {
 			continue
 		}
 		since := time.UnixMilli(u.Since)
+		if cause := RefusalOf(u.Group, j.Reports, j); cause != "" {
+			j.add(NoMembers, Warning, OfGroup, u.Group, "acl refusals",
+				j.Say("The group has unread messages, but consumes nothing.")+" "+cause).Since = since
+			continue
+		}
 		j.add(NoMembers, Warning, OfGroup, u.Group, j.showGroup(u.Group),
 			j.Say("The group has unread messages, but consumes nothing.")+" "+
 				j.Say("Unread: at least %d, waiting for %s. No member is connected: start the application, or delete the group if nobody needs it.",
 					u.Waiting, j.Since(since))).Since = since
 	}
 	for _, u := range Unattended(j.Checks, protocol.UnattendedInFlight) {
-		if !faulty[u.Group] {
-			since := time.UnixMilli(u.Since)
+		since := time.UnixMilli(u.Since)
+		switch cause := RefusalOf(u.Group, j.Reports, j); {
+		case faulty[u.Group]:
+		case cause != "":
+			j.add(NoProgress, Warning, OfGroup, u.Group, "acl refusals",
+				j.Say("The group has unread messages, but consumes nothing.")+" "+cause).Since = since
+		default:
 			j.add(NoProgress, Warning, OfGroup, u.Group, j.showGroup(u.Group),
 				j.Say("Members are connected, but have finished none of %d unread messages for %s. If their handlers hang, restart them.",
 					u.Waiting, j.Since(since))).Since = since
@@ -123,6 +134,23 @@ func (j *judgement) consumers() {
 		j.add(DeadLetters, Warning, OfGroup, u.Group, "dlq reasons "+quoted(u.Group),
 			j.Say("New dead letters in the last %d minutes: %d.", protocol.RecentMinutes, u.Waiting)).count = u.Waiting
 	}
+}
+
+// RefusalOf describes the latest refusal that may keep a group from consuming, or returns "" if there is none.
+func RefusalOf(group string, reports []Report, in Words) string {
+	var latest auth.GroupRefusal
+	for i := range reports {
+		for _, r := range reports[i].Refused {
+			if r.Group == group && r.Last.After(latest.Last) {
+				latest = r
+			}
+		}
+	}
+	if latest.Group == "" {
+		return ""
+	}
+	return in.Say("Access control refuses a client of this group or of its user, at %s: %s Correct the client's key or rights.",
+		latest.Addr.String(), latest.Reason)
 }
 
 // uncheckedGroups adds why the faults of some groups are not known, unless another finding says so.

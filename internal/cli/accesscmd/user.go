@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -18,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/text/textfile"
@@ -80,6 +80,8 @@ type userChange struct {
 	command.ClusterFlags
 	secret secretSource
 	guard  confinementGuard
+	// confirm is asked before the old keys end.
+	confirm command.Confirmation
 }
 
 // run prints done after the name of the user, and a generated secret key if it was set.
@@ -92,6 +94,11 @@ func (c *userChange) run(cmd *cobra.Command, commandLine auth.Command, done func
 		return err
 	}
 	defer closeAdmin()
+	if commandLine.Op == auth.OpRetire {
+		if err := c.confirmRetiring(cmd, a, commandLine.Name); err != nil {
+			return err
+		}
+	}
 	out, err := c.guard.send(cmd, a, c.Target, commandLine)
 	if err != nil && out.User.Name == "" {
 		return c.Explain(err)
@@ -114,6 +121,21 @@ func (c *userChange) run(cmd *cobra.Command, commandLine auth.Command, done func
 	}
 	_, writeErr := io.WriteString(w, text)
 	return errors.Join(err, writeErr)
+}
+
+// confirmRetiring returns nil if no client is known or suspected to use an old key, or if the operator accepts that.
+func (c *userChange) confirmRetiring(cmd *cobra.Command, a *admin.Conn, name string) error {
+	users, err := usersNamed(cmd.Context(), a, &c.ClusterFlags, []string{name})
+	if err != nil {
+		return err
+	}
+	plan, err := c.confirm.Plan(cmd, a, c.Target, &change.RetireKeys{User: &users[0]})
+	if err != nil {
+		return c.Explain(err)
+	}
+	unseen, err := c.confirm.Settle(cmd, plan, "End the old keys of user "+name+"?")
+	unseen.Notify(a)
+	return err
 }
 
 func fixedText(text string) func(auth.Outcome) string {
@@ -191,7 +213,9 @@ func newUserRotate() *cobra.Command {
 		Short: "Give a user a new secret key, while the old one still works",
 		Long: "Give a user a new secret key and print it. The old key works for --grace, so that clients can change\n" +
 			"one after the other. When all clients have the new key, --finish revokes the old key. If a key has\n" +
-			"leaked, use --grace 0.",
+			"leaked, use --grace 0.\n\n" +
+			"--finish names the hosts that still use an old key, and the servers that cannot tell. It then asks for\n" +
+			"confirmation, or without a terminal needs --yes.",
 		Example: "  goddard user rotate billing\n  goddard user rotate billing --finish",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
@@ -215,22 +239,20 @@ func newUserRotate() *cobra.Command {
 	c.AddTo(cmd)
 	c.secret.addTo(cmd)
 	cmd.Flags().DurationVar(&grace, "grace", 24*time.Hour, "`time` for which the old key still works")
+	cmd.Flags().BoolVarP(&c.confirm.Yes, "yes", "y", false, "with --finish, revoke the old keys even if clients may still use them")
 	cmd.Flags().BoolVar(&finish, "finish", false, "revoke the old keys now")
 	return cmd
 }
 
 func newUserDelete() *cobra.Command {
 	var c userChange
-	var confirm command.Confirmation
 	cmd := &cobra.Command{
 		Use:   "delete NAME...",
 		Short: "Delete users with their keys, passwords and rights",
-		Long:  "Delete users with their keys, passwords and rights. On a terminal, the command asks for confirmation.",
+		Long:  "Delete users with their keys, passwords and rights. The command asks for confirmation. Without a\nterminal, it needs --yes.",
 		RunE: func(cmd *cobra.Command, names []string) error {
-			if confirm.Needed(cmd) {
-				if err := confirm.Ask(cmd, "Delete "+strings.Join(names, ", ")+"? Their clients are refused at once."); err != nil {
-					return err
-				}
+			if err := c.confirm.Require(cmd, "Delete "+strings.Join(names, ", ")+"? Their clients are refused at once."); err != nil {
+				return err
 			}
 			var errs []error
 			for _, name := range names {
@@ -240,7 +262,7 @@ func newUserDelete() *cobra.Command {
 		},
 	}
 	c.AddTo(cmd)
-	confirm.AddTo(cmd)
+	cmd.Flags().BoolVarP(&c.confirm.Yes, "yes", "y", false, "do not ask for confirmation; without a terminal, this is needed")
 	return cmd
 }
 
@@ -249,7 +271,7 @@ type userJSON struct {
 	User     string       `json:"user"`
 	Role     auth.Role    `json:"role,omitempty"`
 	Disabled bool         `json:"disabled"`
-	Keys     []auth.Key   `json:"keys"`
+	Keys     []keyJSON    `json:"keys"`
 	Entries  []auth.Entry `json:"entries"`
 	File     string       `json:"file,omitempty"`
 	// Namespace is the namespace to which the user is confined.
@@ -257,9 +279,12 @@ type userJSON struct {
 }
 
 func jsonOfUser(u auth.User) userJSON {
-	u = u.WithoutSecrets()
+	keys := []keyJSON{}
+	for _, k := range u.WithoutSecrets().Keys {
+		keys = append(keys, keyJSON{Key: k})
+	}
 	confined, _ := u.Confinement()
-	return userJSON{u.Name, u.Role, u.Disabled, append([]auth.Key{}, u.Keys...), append([]auth.Entry{}, u.Entries...), u.File, confined}
+	return userJSON{u.Name, u.Role, u.Disabled, keys, append([]auth.Entry{}, u.Entries...), u.File, confined}
 }
 
 // usersNamed returns the users with the given names, or all.
@@ -274,57 +299,4 @@ func usersNamed(ctx context.Context, a *admin.Conn, f *command.ClusterFlags, nam
 		}
 	}
 	return slices.DeleteFunc(listing.Users, func(u auth.User) bool { return len(names) > 0 && !slices.Contains(names, u.Name) }), nil
-}
-
-func newUserList() *cobra.Command {
-	var f command.ClusterFlags
-	cmd := &cobra.Command{
-		Use:   "list",
-		Short: "List users",
-		Long:  "List the users with their roles and keys, but without secrets. 'goddard acl list' shows their entries.",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			a, done, err := f.Open()
-			if err != nil {
-				return err
-			}
-			defer done()
-			users, err := usersNamed(cmd.Context(), a, &f, nil)
-			if err != nil {
-				return err
-			}
-			rows := render.Table{Head: []string{"USER", "ROLE", "STATE", "ENTRIES", "KEYS"}}
-			for _, u := range users {
-				if f.Output.Value == "json" {
-					if err := render.PrintJSON(cmd.OutOrStdout(), jsonOfUser(u)); err != nil {
-						return err
-					}
-					continue
-				}
-				state := map[bool]string{false: "enabled", true: "disabled"}[u.Disabled]
-				rows.Add(u.Name, roleText(&u), state, strconv.Itoa(len(u.Entries)), keysText(&u))
-			}
-			return rows.Print(cmd.OutOrStdout())
-		},
-	}
-	f.AddTo(cmd)
-	return cmd
-}
-
-func keysText(u *auth.User) string {
-	switch {
-	case u.File != "":
-		return "in " + u.File
-	case len(u.Keys) == 0:
-		return "none (console only)"
-	}
-	text := "1"
-	if created := u.Keys[0].Created; !created.IsZero() {
-		text = "since " + render.Moment(created.UnixMilli()).String()
-	}
-	for _, old := range u.Keys[1:] {
-		if old.Expires.After(time.Now()) {
-			text += "; an old key until " + render.Moment(old.Expires.UnixMilli()).String()
-		}
-	}
-	return text
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/cli/render"
@@ -22,7 +23,7 @@ import (
 // completeTimeout limits how long a shell waits for names.
 const completeTimeout = 2 * time.Second
 
-// completeArgs completes the arguments of a command by their names in the usage line: topics, groups, brokers and contexts.
+// completeArgs completes the arguments of a command by their names in the usage line: topics, groups, brokers, users and contexts.
 func completeArgs(cmd *cobra.Command, args []string, begin string) ([]string, cobra.ShellCompDirective) {
 	_, params, _ := strings.Cut(cmd.Use, " ")
 	all := parameters(params)
@@ -30,7 +31,11 @@ func completeArgs(cmd *cobra.Command, args []string, begin string) ([]string, co
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
 	p := all[min(len(args), len(all)-1)]
-	names, ok := completions[p.name]
+	kind := p.name
+	if kind == "NAME" && cmd.Name() != "create" { // It is the name of what the commands of the parent manage.
+		kind = strings.ToUpper(cmd.Parent().Name())
+	}
+	names, ok := completions[kind]
 	if !ok {
 		return nil, cobra.ShellCompDirectiveDefault // maybe a file
 	}
@@ -56,7 +61,16 @@ var completions = map[string]func(cmd *cobra.Command, args []string) []string{
 		})
 		return ids
 	},
-	"NAME": func(*cobra.Command, []string) []string {
+	"USER": func(cmd *cobra.Command, _ []string) (names []string) {
+		query(cmd, func(ctx context.Context, a *admin.Conn) {
+			listing, _ := accessadmin.Users(ctx, a, admin.AllClusters)
+			for _, u := range listing.Users {
+				names = append(names, u.Name)
+			}
+		})
+		return names
+	},
+	"CONTEXT": func(*cobra.Command, []string) []string {
 		c, err := ReadContexts()
 		if err != nil {
 			return nil
@@ -127,7 +141,7 @@ func CompleteFlags(cmd *cobra.Command) {
 	completeFlag(cmd, "group", "GROUP")
 	completeFlag(cmd, "to-group", "GROUP")
 	completeFlag(cmd, "broker", "BROKER")
-	completeFlag(cmd, contextFlag, "NAME")
+	completeFlag(cmd, contextFlag, "CONTEXT")
 
 	output := cmd.Flags().Lookup("output")
 	if output == nil {

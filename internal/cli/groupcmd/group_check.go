@@ -80,8 +80,9 @@ offsets, and only the first five faults are detected. The exit code is 1 if ther
 				keepNamespace(cmd, c)
 			}
 			delays := readDelays(cmd.Context(), a, f.Target, checks)
+			delays.reports = findings.ReportsOf(cmd.Context(), a, f.Target)
 			if f.Output.Value != "json" && err == nil && noMembers(group, delays.judge(checks)) == nil {
-				noteIdle(cmd, a, f.Target, group, checks)
+				noteIdle(cmd, a, f.Target, group, checks, delays.reports)
 				noteDropped(a, checks)
 			}
 			return errors.Join(printCheck(cmd, f.Output.Value, group, checks, delays), command.WithRights(f.Explain(err), CheckRights))
@@ -95,12 +96,18 @@ offsets, and only the first five faults are detected. The exit code is 1 if ther
 const maxIdleNoted = 20
 
 // noteIdle names the groups that consume nothing, unless a fault explains why. If only is not "", it selects one group.
-func noteIdle(cmd *cobra.Command, a *admin.Conn, t admin.Target, only string, checks map[string]*protocol.GroupCheck) {
+func noteIdle(
+	cmd *cobra.Command, a *admin.Conn, t admin.Target, only string, checks map[string]*protocol.GroupCheck, reports []findings.Report,
+) {
 	faulty := map[string]bool{}
 	for _, c := range checks {
 		for _, f := range c.Faults {
 			faulty[f.Group] = true
 		}
+	}
+	if cause := findings.RefusalOf(only, reports, findings.English{}); cause != "" {
+		a.Notice("%s", cause)
+		return
 	}
 	if faulty[only] {
 		return
@@ -111,7 +118,9 @@ func noteIdle(cmd *cobra.Command, a *admin.Conn, t admin.Target, only string, ch
 	})
 	for _, g := range idle[:min(len(idle), maxIdleNoted)] {
 		remedy := ""
-		if members, err := groupadmin.ReadMembers(cmd.Context(), a, t, g.Name); err == nil && len(members.Clients) == 0 {
+		if cause := findings.RefusalOf(g.Name, reports, findings.English{}); cause != "" {
+			remedy = ". " + cause
+		} else if members, err := groupadmin.ReadMembers(cmd.Context(), a, t, g.Name); err == nil && len(members.Clients) == 0 {
 			remedy = ". No member is connected: start the application, or delete the group if nobody needs it"
 		}
 		a.Notice("group %s has %s, but consumes nothing; the oldest has waited for %s%s",
@@ -150,7 +159,7 @@ type brokerCheck struct {
 
 // judge returns the findings about the checked groups.
 func (d *groupDelays) judge(checks map[string]*protocol.GroupCheck) []findings.Finding {
-	return findings.Judge(&findings.Facts{Checks: checks, Faults: d.causes}, findings.English{})
+	return findings.Judge(&findings.Facts{Checks: checks, Faults: d.causes, Reports: d.reports}, findings.English{})
 }
 
 // noMembers returns an error if one group was checked, and its backlog waits for a member.

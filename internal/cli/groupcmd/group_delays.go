@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/findings"
 	"github.com/goddard-mq/goddard/internal/admin/groupcause"
 	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -24,7 +25,8 @@ type groupDelays struct {
 	Throttled map[string]int64    `json:"throttled,omitempty"` // messages per second, by group
 	Paused    map[string][]string `json:"paused,omitempty"`    // client ids and hosts, by group
 
-	causes []groupcause.Cause
+	causes  []groupcause.Cause
+	reports []findings.Report
 }
 
 // blockingLine is the JSON form of a blocking message. The fields from ID on are missing if the user may not read the message.

@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
 	"github.com/goddard-mq/goddard/internal/cli/definitions"
@@ -38,7 +39,7 @@ func (j *Job) createUsers(ctx context.Context) error {
 	}
 	if plan.Unchanged > 0 {
 		// Unlike a tool, a server has the secret keys anyway. If it cannot read them, it warns only of the rest.
-		if users, err := accessadmin.CopyUsers(ctx, j.Conn, j.Target); err == nil {
+		if users, err := accessadmin.CopyUsers(ctx, j.Conn, j.Target, auth.Use{}); err == nil {
 			withKeys, _ := j.File.PlanUsers(users) // Faults concern missing users.
 			plan.Warnings = withKeys.Warnings
 		}

@@ -75,8 +75,8 @@ type Plan struct {
 
 // PlanItem is a count in a plan.
 type PlanItem struct {
-	Kind          string `json:"kind" enum:"unread|retries|dead-letters|timed|transactions|keys|stored|again|resend|resent" doc:"what is counted"`
-	Count         int64  `json:"count" doc:"number of messages, transactions or keys"`
+	Kind          string `json:"kind" enum:"unread|retries|dead-letters|timed|transactions|keys|clients|stored|again|resend|resent" doc:"what is counted"`
+	Count         int64  `json:"count" doc:"number of messages, transactions, keys or hosts"`
 	Group         string `json:"group,omitempty" doc:"consumer group that the count is about; absent if it is about none or several"`
 	Topic         string `json:"topic,omitempty" doc:"topic that the count is about; absent unless the plan counts by topic"`
 	IgnoresFilter bool   `json:"ignoresFilter,omitempty" doc:"true if the count includes messages that the group's filter passes over"`

@@ -5,6 +5,7 @@ package server
 
 import (
 	"net/http"
+	"net/netip"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/console/account"
@@ -14,7 +15,13 @@ import (
 // callerOf is userOf for an operation of the API. An application can send, receive and acknowledge with its access key and secret key.
 // Its rights decide then, as on the other ports, and it needs no role.
 func (s *Server) callerOf(r *http.Request, o *api.Operation) (u account.User, ok bool, retry time.Duration) {
-	if name, key, basic := r.BasicAuth(); basic && o.Frequent && s.Users.Directory.Guard().HasSecret(name, key) {
+	name, key, basic := r.BasicAuth()
+	if !basic || !o.Frequent {
+		return s.userOf(r)
+	}
+	guard := s.Users.Directory.Guard()
+	peer, _ := netip.ParseAddrPort(r.RemoteAddr) // an invalid address counts as unknown
+	if guard.HasSecret(name, key, peer.Addr()) {
 		u = account.User{Name: name, ByKey: true}
 		// A wrong key counts as a wrong password below. An address that has to wait must not learn that a guess was right, but
 		// applications that were accepted before go on.
@@ -28,5 +35,8 @@ func (s *Server) callerOf(r *http.Request, o *api.Operation) (u account.User, ok
 		s.verified.Add(secret, u, BasicTime)
 		return u, true, 0
 	}
-	return s.userOf(r)
+	if u, ok, retry = s.userOf(r); !ok {
+		guard.NoteWrongKey(name, peer.Addr())
+	}
+	return u, ok, retry
 }

@@ -21,7 +21,7 @@ import (
 )
 
 // GET_CLUSTER_EVENTS (903200), GET_DIAGNOSTICS (903201), GET_SERVER_EVENTS (903202), GET_SERVER_DIAGNOSTICS (903203),
-// GET_FINDINGS (903204): Goddard only.
+// GET_FINDINGS (903204), GET_CLUSTER_KEY_USE (903205), GET_SERVER_KEY_USE (903206): Goddard only.
 
 // Process describes a server to the one that gathers.
 type Process struct {
@@ -45,6 +45,7 @@ type Deps struct {
 	HasBrokers  bool           // or may get some
 	RemotePprof bool
 
+	Now      func() time.Time // is the clock by which keys are dated
 	Describe func() Process
 	Settings func() map[string][]config.KV // by role
 	Unready  func() []string
@@ -67,6 +68,7 @@ func New(d Deps) *Service {
 	s.routes = []router.Route{
 		route(protocol.GetServerEvents, "server events", read, 1, s.serverEvents),
 		route(protocol.GetServerDiagnostics, "server diagnostics", manage, 1, s.serverFiles),
+		route(protocol.GetServerKeyUse, "server key use", read, 1, s.serverKeyUse),
 	}
 	// Only a process that runs brokers collects data from other servers. These servers trust the collecting process, so
 	// it must check the caller's rights itself. That check needs the list of users, which a process without brokers may
@@ -75,6 +77,7 @@ func New(d Deps) *Service {
 		s.routes = append(s.routes,
 			route(protocol.GetFindings, "findings", router.Known.On(router.Cluster), 1, s.findings),
 			route(protocol.GetClusterEvents, "cluster events", read, 2, s.clusterEvents),
+			route(protocol.GetClusterKeyUse, "cluster key use", manage, 2, s.clusterKeyUse),
 			route(protocol.GetDiagnostics, "diagnostics", manage, diagnosis.AtOnce, s.relayFiles))
 	}
 	return s
@@ -119,7 +122,11 @@ func (s *Service) findings(x *remoting.Exchange, q findings.Query) ([]byte, erro
 	r := s.d.Findings(q)
 	r.Process = s.d.Describe().ID
 	guard, caller := s.d.Gate.Guard, auth.Caller(s.d.Gate.Caller(x))
+	r.Refused = guard.RefusedGroups()
 	if !guard.May(caller, auth.Get, auth.Cluster, "") {
+		r.Refused = slices.DeleteFunc(r.Refused, func(refusal auth.GroupRefusal) bool {
+			return !guard.May(caller, auth.Get|auth.Sub, auth.Group, refusal.Group)
+		})
 		r.CertificateEnd = time.Time{}
 		r.SmallDisk = ""
 		r.Confinement = guard.ConfinementOf(caller)

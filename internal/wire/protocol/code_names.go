@@ -196,6 +196,8 @@ var requestNames = map[int32]string{
 	GetServerEvents:                      "GET_SERVER_EVENTS",
 	GetServerDiagnostics:                 "GET_SERVER_DIAGNOSTICS",
 	GetFindings:                          "GET_FINDINGS",
+	GetClusterKeyUse:                     "GET_CLUSTER_KEY_USE",
+	GetServerKeyUse:                      "GET_SERVER_KEY_USE",
 	GetBackupSchedule:                    "GET_BACKUP_SCHEDULE",
 	GetListeners:                         "GET_LISTENERS",
 	SetListener:                          "SET_LISTENER",

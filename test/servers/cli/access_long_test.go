@@ -153,7 +153,7 @@ func TestUserAndACLCommands(t *testing.T) {
 	g.expect(g.admin, "acl revoke shop --produce order", false, "nothing was revoked")
 	g.expect(g.admin, "acl grant shopp --deny --produce orders", false, "there is no user shopp")
 	g.expect(g.admin, "user create shop", false, "exists already")
-	g.expect(g.admin, "user delete admin", false, "last administrator")
+	g.expect(g.admin, "user delete admin --yes", false, "last administrator")
 
 	rotated := g.keys("user rotate shop")
 	g.expect(shop, "produce orders x", true, "")
@@ -161,7 +161,8 @@ func TestUserAndACLCommands(t *testing.T) {
 	if text := g.do("user list") + g.do("user list --output json"); !strings.Contains(text, "an old key until") || strings.Contains(text, rotated.SecretKey) {
 		t.Errorf("the list lacks the old key, or has a secret:\n%s", text)
 	}
-	g.do("user rotate shop --finish")
+	g.expect(g.admin, "user rotate shop --finish", false, "still use an old key")
+	g.do("user rotate shop --finish --yes")
 	g.expect(shop, "produce orders x", false, "The secret key is wrong")
 	g.expect(rotated, "produce orders x", true, "")
 
@@ -252,7 +253,13 @@ func TestUsersAreCopied(t *testing.T) {
 		return !refusedByGate(c.call(anyRequest(protocol.GetMaxOffset, own, own, ""))), code != pb.Code_UNAUTHORIZED
 	}
 	testrun.Eventually(t, "both have the user", func() bool { atSlave, atProxy := allowed(); return atSlave && atProxy })
-	master.do("user delete billing")
+	lone := master.keys("user create lone")
+	viaProxy := dialGRPC(t, grpcLine.FindStringSubmatch(banner.String())[1], lone)
+	testrun.Eventually(t, "the proxy reports the use of a key", func() bool {
+		_, _ = viaProxy.open(grpcMethods.ByName("QueryRoute"), &pb.QueryRouteRequest{Topic: &pb.Resource{Name: own.topic}})()
+		return regexp.MustCompile(`lone .* from 127.0.0.1`).MatchString(master.do("user list"))
+	})
+	master.do("user delete billing --yes")
 	testrun.Eventually(t, "both refuse the deleted user", func() bool { atSlave, atProxy := allowed(); return !atSlave && !atProxy })
 }
 

@@ -25,7 +25,10 @@ var (
 		protocol.ControllerChangeMetadata, protocol.ControllerJoin, protocol.ControllerRaftMessage, protocol.ControllerGetUpgrade,
 	}
 	// withoutSecrets need the role admin, but change nothing and return no secret.
-	withoutSecrets = []int32{protocol.AuthGetACL, protocol.AuthListACL, protocol.ExplainAccess, protocol.ListRefusals, protocol.ReadAuditLog}
+	withoutSecrets = []int32{
+		protocol.AuthGetACL, protocol.AuthListACL, protocol.ExplainAccess, protocol.ListRefusals, protocol.ReadAuditLog,
+		protocol.GetClusterKeyUse,
+	}
 	// ofDirectory change users. The directory reports those that succeed, because it knows what they mean.
 	ofDirectory = []int32{
 		protocol.AuthCreateUser, protocol.AuthUpdateUser, protocol.AuthDeleteUser, protocol.AuthCreateACL, protocol.AuthUpdateACL, protocol.AuthDeleteACL,

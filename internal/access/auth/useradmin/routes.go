@@ -116,8 +116,13 @@ func refusal(err error, invalid int32) error {
 	return err
 }
 
-// list serves LIST_USERS. With the field secrets, the response has the secret keys.
+// list serves LIST_USERS. With the field secrets, the response has the secret keys. A gRPC endpoint that runs alone
+// copies them, and reports their use in the body.
 func (h *handler) list(x *remoting.Exchange) (*remoting.Command, error) {
+	var use auth.Use
+	if len(x.Request.Body) > 0 && decode(x, &use) == nil { // A report that is too large must not stop the copy.
+		h.gate.Guard.AddUse(use)
+	}
 	users := h.users.Visible()
 	if x.Request.Fields.Text("secrets") != "true" {
 		for i := range users {

@@ -17,6 +17,8 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
+	"github.com/goddard-mq/goddard/internal/admin/diagnosis"
 	"github.com/goddard-mq/goddard/internal/console/account"
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/apierror"
@@ -40,15 +42,49 @@ type accessUser struct {
 type accessKey struct {
 	Created time.Time `json:"created,omitzero" doc:"time at which the secret key was created; absent if unknown"`
 	Expires time.Time `json:"expires,omitzero" doc:"time at which the secret key stops working; absent if the key does not expire"`
+
+	Clients     []keyClient `json:"clients,omitempty" doc:"hosts that have used the key, the latest first; servers know only the uses since their start"`
+	UnusedSince time.Time   `json:"unusedSince,omitzero" doc:"time since which no client has used the key; absent if it has clients, or if a server has not answered"`
+
+	index int // in auth.User.Keys
+}
+
+type keyClient struct {
+	Address string    `json:"address" doc:"IP address of the host, or the words other hosts"`
+	Last    time.Time `json:"last" doc:"time at which the host last used the key"`
+}
+
+// withUse adds the use of the keys to a user.
+func (row accessUser) withUse(use *diagnosis.KeyReport) accessUser {
+	for i := range row.Keys {
+		k := &row.Keys[i]
+		for _, c := range use.Clients(row.Name, k.index) {
+			k.Clients = append(k.Clients, keyClient{c.Host(), c.Last})
+		}
+		if len(k.Clients) == 0 {
+			k.UnusedSince = use.UnusedSince(auth.Key{Created: k.Created})
+		}
+	}
+	return row
+}
+
+// unaskedServers returns the servers whose clients are missing in a report.
+func unaskedServers(use *diagnosis.KeyReport) (addrs []string) {
+	for _, w := range use.Servers {
+		if w.Error != "" {
+			addrs = append(addrs, w.Addr)
+		}
+	}
+	return addrs
 }
 
 func accessUserOf(u *auth.User) accessUser {
 	row := accessUser{Name: u.Name, Role: cmp.Or(string(u.Role), "none"), Disabled: u.Disabled, File: u.File, Keys: []accessKey{}, Rights: []rightRow{}}
 	confined, roleThere := u.Confinement()
 	row.Namespace, row.NamespaceRole = confined, string(roleThere)
-	for _, k := range u.Keys {
+	for i, k := range u.Keys {
 		if k.Expires.IsZero() || k.Expires.After(time.Now()) {
-			row.Keys = append(row.Keys, accessKey{k.Created, k.Expires})
+			row.Keys = append(row.Keys, accessKey{Created: k.Created, Expires: k.Expires, index: i})
 		}
 	}
 	for _, e := range u.Entries {
@@ -84,6 +120,8 @@ type accessList struct {
 	Query accessQuery  `json:"-"`
 	Mode  string       `json:"mode" enum:"on|log|off" doc:"mode of access control; in the mode log, requests without the necessary right are logged but still served"`
 	Users []accessUser `json:"users" doc:"users that match the query; empty if access control is off"`
+
+	Unasked []string `json:"unasked,omitempty" doc:"servers that have not said how their clients use the keys"`
 }
 
 func ListAccess(ctx context.Context, c *api.Call, in *accessQuery) (*accessList, error) {
@@ -94,9 +132,14 @@ func ListAccess(ctx context.Context, c *api.Call, in *accessQuery) (*accessList,
 	} else if listing.LogOnly {
 		list.Mode = "log"
 	}
+	if len(listing.Users) == 0 {
+		return list, err
+	}
+	use := diagnosis.KeyUse(ctx, c.Admin, c.Target)
+	list.Unasked = unaskedServers(use)
 	for _, u := range listing.Users {
 		if strings.Contains(strings.ToLower(u.Name), strings.ToLower(in.Text)) {
-			list.Users = append(list.Users, accessUserOf(&u))
+			list.Users = append(list.Users, accessUserOf(&u).withUse(use))
 		}
 	}
 	api.Sort(c, list.Users, in.Sort, in.Ordering,
@@ -122,6 +165,7 @@ func findAccessUser(ctx context.Context, c *api.Call, name string) (*auth.User, 
 
 type accessUserPage struct {
 	accessUser
+	Unasked []string `json:"unasked,omitempty" doc:"servers that have not said how their clients use the keys"`
 	// MayLogIn is set if a password would let the user log in to this console.
 	MayLogIn bool `json:"-"`
 	// OddName is set if the console accepts no login with the user's name.
@@ -133,7 +177,13 @@ func ShowAccessUser(ctx context.Context, c *api.Call, in *userQuery) (*accessUse
 	if err != nil {
 		return nil, err
 	}
-	return &accessUserPage{accessUser: accessUserOf(u), MayLogIn: sharesUsers(c) && u.HasRole(), OddName: !account.ValidName(u.Name)}, nil
+	use := diagnosis.KeyUse(ctx, c.Admin, c.Target)
+	return &accessUserPage{
+		accessUser: accessUserOf(u).withUse(use),
+		Unasked:    unaskedServers(use),
+		MayLogIn:   sharesUsers(c) && u.HasRole(),
+		OddName:    !account.ValidName(u.Name),
+	}, nil
 }
 
 // sharesUsers reports whether the users of the console are those of access control.
@@ -234,7 +284,14 @@ func RotateKey(ctx context.Context, c *api.Call, in *keyRotation) (*newKey, erro
 	return withNewKey(ctx, c, auth.Command{Op: auth.OpRotate, Name: in.Name, Grace: grace})
 }
 
-func RetireKeys(ctx context.Context, c *api.Call, in *userQuery) (*api.Done, error) {
+func RetireKeys(ctx context.Context, c *api.Call, in *userRemoval) (*api.Done, error) {
+	u, err := findAccessUser(ctx, c, in.Name)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := c.Approve(ctx, &change.RetireKeys{User: u}, in.Confirming); err != nil {
+		return nil, err
+	}
 	return changeAccess(ctx, c, auth.Command{Op: auth.OpRetire, Name: in.Name})
 }
 
