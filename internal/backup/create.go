@@ -262,7 +262,9 @@ func (c *copier) copyMetadata(ctx context.Context, m *Manifest) error {
 	if err := json.Unmarshal(content, &entries); err != nil {
 		return fmt.Errorf("decode the metadata: %w", err)
 	}
-	m.SecretCount = len(slices.DeleteFunc(entries, func(e metadata.Entry) bool { return metadata.Public(e.Kind) }))
+	isCA := func(e metadata.Entry) bool { return e.Kind == metadata.Authority }
+	m.HasCA = slices.ContainsFunc(entries, isCA)
+	m.SecretCount = len(slices.DeleteFunc(entries, func(e metadata.Entry) bool { return metadata.Public(e.Kind) || isCA(e) }))
 	if m.Metadata, err = putSingle(ctx, c.o.Archive, stateDir, archive.State, content); err != nil || c.o.Key == nil {
 		return err
 	}

@@ -27,6 +27,8 @@ type Manifest struct {
 	// entries, also if they were left out.
 	Secrets     *archive.Ref `json:"secrets,omitempty"`
 	SecretCount int          `json:"secretCount"`
+	// HasCA is true if the cluster had its own CA. The CA is in Secrets, but SecretCount does not count it.
+	HasCA bool `json:"hasCA,omitempty"`
 	// KeysLeftOut is set if Secrets has only the passwords of the console, because a server without access control has refused the keys.
 	KeysLeftOut bool `json:"keysLeftOut,omitempty"`
 	// NameServer is nil if the name server was a Java server or of an older version.

@@ -15,7 +15,7 @@ import (
 // Summary describes the backup.
 func (m *Manifest) Summary() protocol.BackupSummary {
 	s := protocol.BackupSummary{ID: m.ID(), Began: m.Began, Bytes: m.Bytes(), Complete: m.Complete(), SecretKeys: "left out"}
-	if m.SecretCount == 0 {
+	if m.SecretCount == 0 && !m.HasCA {
 		s.SecretKeys = "none"
 	} else if m.Secrets != nil && !m.KeysLeftOut {
 		s.SecretKeys = "encrypted"

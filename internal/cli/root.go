@@ -168,6 +168,7 @@ func addAll(root *cobra.Command) {
 		groupcmd.NewOffset(),
 		groupcmd.NewClient(),
 		servercmd.NewConfig(),
+		accesscmd.NewKey(),
 		accesscmd.NewUser(),
 		accesscmd.NewACL(),
 		accesscmd.NewQuota(),

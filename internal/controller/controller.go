@@ -160,6 +160,8 @@ type Info struct {
 	GroupCount int
 	// OwnGroup is true if this server has restored a group that it does not share with the other servers.
 	OwnGroup bool
+	// Format is State.Format: the data format up to which the upgrade of the cluster is finished.
+	Format int
 }
 
 // WaitJoined blocks until this server belongs to a cluster and has looked for its own address. It returns the

@@ -75,6 +75,7 @@ func (v *view) info() Info {
 		Cluster:    v.state.Cluster,
 		Groups:     v.state.ServerGroups(),
 		GroupCount: v.state.GroupCount,
+		Format:     v.state.Format,
 	}
 	info.OwnGroup = v.report().Group != v.configured.report.Group
 	for _, n := range v.nodesLocked() { // two have the same address if one has moved to that of a lost one

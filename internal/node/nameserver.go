@@ -31,6 +31,7 @@ func (n *node) startNameServer(context.Context) (err error) {
 	routes = slices.Concat(
 		routes,
 		n.auditRoutes(),
+		n.caRoutes(),
 		n.listeners.Routes(),
 		n.identityRoutes(),
 		n.diagnostics.Routes(),

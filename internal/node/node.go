@@ -21,6 +21,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/diskshare"
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/budget/usage"
+	"github.com/goddard-mq/goddard/internal/cluster/ca"
 	"github.com/goddard-mq/goddard/internal/cluster/clock"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/console"
@@ -56,6 +57,7 @@ type node struct {
 	console  atomic.Pointer[console.Console] // nil until the console has started
 
 	tls        *tlsconfig.Endpoint
+	ca         *ca.Service
 	dialRemote tlsconfig.DialFunc // connects with the TLS options in Config.Remote
 	// key is the cluster key, with which servers authenticate each other. key.Shared reports whether such a key is
 	// configured.

@@ -64,6 +64,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	if err := n.openMetadata(); err != nil {
 		return err
 	}
+	n.openCA()
 	if err := n.acceptRestoredEdit(); err != nil {
 		return err
 	}

@@ -22,6 +22,7 @@ import (
 func OpenTLS(cfg *Config) (*tlsconfig.Endpoint, *clusterkey.Key, error) {
 	own, shared := cfg.TLS, cfg.ClusterKey
 	own.Logger, shared.Logger = cfg.Logger, cfg.Logger
+	own.ExpectsIssuer = cfg.Cluster != nil && cfg.requiresKey()
 	if c := cfg.Proxy; c != nil {
 		own.GRPCCert, own.GRPCKey, own.GRPCPassword = c.CertFile, c.KeyFile, c.KeyPassword
 	}

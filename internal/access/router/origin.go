@@ -77,7 +77,7 @@ func (g Gate) Enforces() bool { return g.Guard != nil && !g.Guard.LogOnly() }
 var ofCommands = []int32{
 	protocol.BeginBackup, protocol.ReadBackup, protocol.ActAsMaster, protocol.LeadMirror, protocol.SetFence, protocol.SetRedirect,
 	protocol.ControllerElectMaster, protocol.CleanBrokerData, protocol.ControllerRemoveServer, protocol.ControllerChangePlacement,
-	protocol.ControllerAnnounceStop,
+	protocol.ControllerAnnounceStop, protocol.ChangeCA,
 }
 
 // checkOrigin returns an error for a request between servers that has come through a listener.

@@ -64,6 +64,9 @@ func newBackupCreate() *cobra.Command {
 			if m.SecretCount > 0 && key == nil {
 				cmd.PrintErrln("goddard: the secret keys and passwords of users are left out: --key-file stores them encrypted")
 			}
+			if m.HasCA && key == nil {
+				cmd.PrintErrln("goddard: the cluster's CA is left out: --key-file stores it encrypted")
+			}
 			if f.Output.Value == "json" {
 				err = render.PrintJSON(cmd.OutOrStdout(), struct {
 					backupLine

@@ -107,6 +107,10 @@ func reportRestored(cmd *cobra.Command, o *backup.RestoreOptions, settings []con
 	case m.SecretCount > 0 && o.Key == nil:
 		cmd.PrintErrln("goddard: the secret keys and passwords of users are left out: restore again with --key-file into an empty directory, or give each user a new key")
 	}
+	if m.HasCA && (m.Secrets == nil || m.KeysLeftOut || o.Key == nil) {
+		cmd.PrintErrln("goddard: the cluster's CA is left out, because it needs a backup key: " +
+			"the restored cluster creates a new CA, and clients that verify servers need the output of 'goddard cluster ca'")
+	}
 	text := fmt.Sprintf("restored %s to %s\nStart the server with: goddard server --data %s\n", &line, o.Data, o.Data)
 	if access := o.Manifest.Access(); access != backup.AccessOff {
 		flags := "--auth"

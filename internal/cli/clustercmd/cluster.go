@@ -9,6 +9,6 @@ func NewCluster() *cobra.Command {
 	cmd := &cobra.Command{Use: "cluster", Short: "Show and change the servers of a cluster; export and apply definitions"}
 	cmd.AddCommand(newClusterDescribe(), newClusterEvents(), newClusterElect(), newClusterPlacement(), newClusterRebalance(), newClusterRemove(), newClusterRemoveGroup(), newClusterRecover())
 	cmd.AddCommand(newClusterExport(), newClusterApply(), newClusterUpgrade(), newClusterScrub(), newClusterMayStop())
-	cmd.AddCommand(newClusterDeclare())
+	cmd.AddCommand(newClusterDeclare(), newClusterCA())
 	return cmd
 }

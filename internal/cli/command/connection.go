@@ -5,6 +5,7 @@ package command
 
 import (
 	"crypto/tls"
+	"errors"
 	"io"
 	"strings"
 	"time"
@@ -35,6 +36,7 @@ type Connection struct {
 	ErrOut      func() io.Writer // for notifications; nil: none
 	Patience    time.Duration    // see admin.Config
 
+	verified  bool     // see VerifiedAdmin
 	otherUser bool     // the environment names a user who is not the one of the context
 	attempt   *Attempt // nil unless AddTo was called
 	variables variables
@@ -82,11 +84,24 @@ func (c *Connection) Admin(timeout time.Duration) (*admin.Conn, error) {
 	return c.connect(keyFile, c.attempt, cfg)
 }
 
+// VerifiedAdmin is like Admin, but never connects in plain text, where anybody could pose as the cluster.
+func (c *Connection) VerifiedAdmin(timeout time.Duration) (*admin.Conn, error) {
+	verified := *c
+	verified.verified = true
+	return verified.Admin(timeout)
+}
+
+var errUnverified = errors.New("the command cannot verify the servers: set GODDARD_CLUSTER_KEY_FILE, " +
+	"or use a context from 'goddard context login'")
+
 // connect completes cfg, and returns a connection that uses the cluster key in a file, which may be "". Its first
 // request begins the work of the attempt, which may be nil.
 func (c *Connection) connect(keyFile string, attempt *Attempt, cfg admin.Config) (*admin.Conn, error) {
 	// If the key is refused, the command continues without it, but never in plain text instead of TLS.
-	key, err := clusterkey.Open(clusterkey.Config{File: keyFile, Optional: c.TLS == nil, Dialer: c.Env.Network})
+	key, err := clusterkey.Open(clusterkey.Config{File: keyFile, Optional: c.TLS == nil && !c.verified, Dialer: c.Env.Network})
+	if c.verified && c.TLS == nil && keyFile == "" {
+		err = errUnverified
+	}
 	if err != nil {
 		c.attempt.beginWork()
 		return nil, err

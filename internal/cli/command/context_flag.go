@@ -29,8 +29,7 @@ func chosenCluster(cmd *cobra.Command) (NamedCluster, error) {
 		return NamedCluster{}, err
 	}
 	named, err := all.Get(flags.Lookup(contextFlag).Value.String())
-	named.variables.ignored = true
-	return named, AsUsage(err)
+	return named.IgnoringVariables(), AsUsage(err)
 }
 
 // variables reads the environment variables that hold keys and TLS options.

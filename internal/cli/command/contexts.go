@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/url"
 	"os"
 	"path/filepath"
 
@@ -103,6 +104,18 @@ func (c *contexts) Save() error {
 		return err
 	}
 	return os.Rename(next, file)
+}
+
+// CAFileOf returns the path at which 'goddard context login' keeps the CA of a context, unless a flag names another.
+func CAFileOf(name string) (string, error) {
+	file, err := contextsFile()
+	return filepath.Join(filepath.Dir(file), url.QueryEscape(name)+".ca.pem"), err
+}
+
+// IgnoringVariables returns the context as --context uses it: without the keys and the TLS options in the environment.
+func (c NamedCluster) IgnoringVariables() NamedCluster {
+	c.variables.ignored = true
+	return c
 }
 
 // Get returns a context by name.

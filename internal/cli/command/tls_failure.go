@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
 )
 
 // tlsFailure is a way in which a connection can fail because of TLS.
@@ -29,7 +30,7 @@ const (
 // tlsFailureOf returns how TLS may have caused err.
 func tlsFailureOf(err error) tlsFailure {
 	if mismatch, ok := errors.AsType[x509.HostnameError](err); ok {
-		if len(mismatch.Certificate.DNSNames)+len(mismatch.Certificate.IPAddresses) == 0 {
+		if !tlsconfig.HasNames(mismatch.Certificate) {
 			return noAlternativeNames
 		}
 		return wrongName

@@ -28,7 +28,7 @@ func NewContext() *cobra.Command {
 			"with the same names:\n  " + strings.Join(command.TLSVariables, "\n  "),
 		Example: "  goddard context set prod -n 'ns1:9876;ns2:9876'\n  goddard context use prod\n  goddard topic list --context test",
 	}
-	cmd.AddCommand(newContextSet(), newContextUse(), newContextList(), newContextDelete())
+	cmd.AddCommand(newContextLogin(), newContextSet(), newContextUse(), newContextList(), newContextDelete())
 	return cmd
 }
 

@@ -36,6 +36,9 @@ const (
 // Findings is the kind of the history of findings, see package node/judge. Backups leave it out.
 const Findings Kind = "findings"
 
+// Authority is the kind of the entry with the cluster's CA and its private key, see package cluster/ca.
+const Authority Kind = "ca"
+
 // Public reports whether entries of a kind may be sent to clients. All other kinds are secret.
 func Public(kind Kind) bool {
 	switch kind {

@@ -5,8 +5,8 @@ package metadata
 
 import "fmt"
 
-// Reserved is the part of MaxTable, in bytes, that only users, their passwords and quotas may fill. So an administrator can still lock out the
-// client that has filled the rest.
+// Reserved is the part of MaxTable, in bytes, that only users, their passwords, quotas and the CA may fill. So an
+// administrator can still lock out the client that has filled the rest.
 const Reserved = 1 << 20
 
 // Kinds that package access/auth defines.
@@ -22,7 +22,7 @@ const (
 // that exists already, and may use all room.
 func (t *Table) Admit(c *Change, pending int) (growth int, err error) {
 	for _, op := range c.Ops {
-		if op.Kind == Users || op.Kind == Passwords || op.Kind == Quotas || op.Quiet && !op.Delete {
+		if op.Kind == Users || op.Kind == Passwords || op.Kind == Quotas || op.Kind == Authority || (op.Quiet && !op.Delete) {
 			continue
 		}
 		e := Entry{Kind: op.Kind, Key: op.Key, Value: op.Value}

@@ -28,7 +28,7 @@ func newSealer(c *Config) (sealer, error) {
 	}
 	if len(secret) < minSessionKeyBytes {
 		return sealer{}, fmt.Errorf("the key in --oidc-session-key-file has fewer than %d characters: "+
-			"create a key with 'openssl rand -hex 32'", minSessionKeyBytes)
+			"create a key with 'goddard key create FILE'", minSessionKeyBytes)
 	}
 	settings := []any{c.Issuer, c.ClientID, c.ConsoleURL, c.RolesClaim, c.Admins, c.Operators, c.Viewers}
 	if c.TrustAddresses || isAddress(c.RolesClaim) {

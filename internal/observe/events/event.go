@@ -26,7 +26,7 @@ const (
 	Topic    Kind = "topic"    // changes of topics that hide messages
 	Mirror   Kind = "mirror"   // steps of cut-overs
 	Cluster  Kind = "cluster"  // members, placement and upgrades
-	Key      Kind = "key"      // changes of the cluster key
+	Key      Kind = "key"      // changes of the cluster key and of the CA
 	Finding  Kind = "finding"  // beginnings and ends of what 'goddard status' reports
 )
 

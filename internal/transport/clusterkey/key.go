@@ -70,7 +70,7 @@ type keyPair struct {
 // minSize is the minimum length of a shared key. Who connects to a server can try keys offline, so it must be random.
 const minSize = 32
 
-const advice = "create a key with 'openssl rand -hex 32', and use the same file on all servers of the cluster"
+const advice = "create a key with 'goddard key create FILE', and use the same file on all servers of the cluster"
 
 // Open reads the shared key. It returns nil if the configuration has no file, no TLS and no dialer.
 func Open(cfg Config) (*Key, error) {

@@ -54,7 +54,7 @@ func TestOpen(t *testing.T) {
 	}
 	dir := t.TempDir()
 	_, err := Open(Config{File: filepath.Join(dir, "missing")})
-	if err == nil || !strings.Contains(err.Error(), "--cluster-key-file") || !strings.Contains(err.Error(), "openssl") {
+	if err == nil || !strings.Contains(err.Error(), "--cluster-key-file") || !strings.Contains(err.Error(), "goddard key create") {
 		t.Errorf("missing file: %v", err)
 	}
 	short := filepath.Join(dir, "short")

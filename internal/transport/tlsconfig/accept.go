@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net"
 )
 
 // ServerConfig returns the configuration of a port for requests or replication, or nil if TLS is disabled.
@@ -33,15 +34,17 @@ func (e *Endpoint) HTTPConfig() *tls.Config {
 func (e *Endpoint) GRPCConfig() *tls.Config {
 	certificate := e.certificate
 	if e.grpcPair != nil {
-		certificate = func() (*tls.Certificate, error) { return e.grpcPair.get(), nil }
+		certificate = func(net.Addr) (*tls.Certificate, error) { return e.grpcPair.get(), nil }
 	}
 	return e.serverConfig(certificate, e.clientAuth, "h2")
 }
 
 // serverConfig returns a configuration that only has GetConfigForClient, so that each handshake uses the current files.
-func (e *Endpoint) serverConfig(certificate func() (*tls.Certificate, error), clientAuth string, protocols ...string) *tls.Config {
+func (e *Endpoint) serverConfig(
+	certificate func(local net.Addr) (*tls.Certificate, error), clientAuth string, protocols ...string,
+) *tls.Config {
 	return &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		pair, err := certificate()
+		pair, err := certificate(hello.Conn.LocalAddr())
 		if err != nil {
 			return nil, err
 		}

@@ -32,7 +32,7 @@ func (e *Endpoint) Secure(ctx context.Context, conn net.Conn, addr string) (net.
 			if pair := e.clientPair.get(); pair != nil {
 				return pair, nil
 			}
-			return e.certificate()
+			return e.certificate(nil)
 		},
 	})
 }

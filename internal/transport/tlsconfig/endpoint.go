@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"strings"
 	"sync"
 	"time"
@@ -22,6 +23,8 @@ type Config struct {
 	// GRPCCert and GRPCKey are the files of another certificate for gRPC clients.
 	GRPCCert, GRPCKey string
 	GRPCPassword      string // of GRPCKey
+	// ExpectsIssuer is true if the server belongs to a cluster that has its own CA, or will get one.
+	ExpectsIssuer bool
 	// Refused, if set, is called for each connection that lacks TLS or an accepted certificate. It must not block.
 	Refused func(addr string, reason error)
 	// Interval is the shortest time between two checks for changed files. 0 means 1 s.
@@ -38,9 +41,24 @@ type Endpoint struct {
 	serverPair, clientPair, grpcPair *watched[tls.Certificate] // nil: not configured
 	clientRoots, serverRoots         *watched[x509.CertPool]   // that sign the certificates of clients, of other servers
 	generated                        func() (*tls.Certificate, error)
+	issuer                           Issuer // nil: there is none
 
 	pairs map[string]*watched[tls.Certificate] // all certificates, by their use in the metric
 }
+
+// Issuer is the CA of a cluster, which signs the certificate of each server that has none in a file.
+type Issuer interface {
+	// Certificate returns the certificate for a connection that has arrived at local, or nil if there is no CA yet.
+	// local is nil for a connection that this server opens.
+	Certificate(local net.Addr) (*tls.Certificate, error)
+	// HasIssued reports whether a certificate is valid, and belongs to a server of the cluster.
+	HasIssued(*x509.Certificate) bool
+	// End returns when the CA expires, or the zero time if there is none.
+	End() time.Time
+}
+
+// SetIssuer is called before any connection is accepted.
+func (e *Endpoint) SetIssuer(i Issuer) { e.issuer = i }
 
 // Open reads the files that the settings name. A file that cannot be used is an error if a setting asks for protection, and otherwise
 // a warning.
@@ -130,25 +148,51 @@ func (e *Endpoint) String() string {
 	if e.clientAuth == requiredCertificate {
 		text += ", with client certificates"
 	}
-	if e.serverPair.get() == nil {
-		return text + "; the certificate is self-signed"
+	switch {
+	case e.HasOwnCertificate():
+		return text + "; certificate " + e.cfg.Settings.ServerCert
+	case e.cfg.ExpectsIssuer || !e.AuthorityEnd().IsZero():
+		return text + "; 'goddard cluster ca' prints the CA for clients"
 	}
-	return text + "; certificate " + e.cfg.Settings.ServerCert
+	return text + "; the certificate is self-signed"
 }
 
-// certificate returns the certificate of the ports.
-func (e *Endpoint) certificate() (*tls.Certificate, error) {
+// HasOwnCertificate reports whether the certificate of the ports is from a file.
+func (e *Endpoint) HasOwnCertificate() bool { return e.serverPair.get() != nil }
+
+// AuthorityEnd returns when the cluster's CA expires, or the zero time if this server uses none.
+func (e *Endpoint) AuthorityEnd() time.Time {
+	if e.issuer == nil || e.HasOwnCertificate() {
+		return time.Time{}
+	}
+	return e.issuer.End()
+}
+
+// certificate returns the certificate of the ports: the one in the files, or one from the cluster's CA, or a self-signed
+// one. See Issuer for local.
+func (e *Endpoint) certificate(local net.Addr) (*tls.Certificate, error) {
 	if pair := e.serverPair.get(); pair != nil {
 		return pair, nil
+	}
+	if e.issuer != nil {
+		if pair, err := e.issuer.Certificate(local); pair != nil || err != nil {
+			return pair, err
+		}
 	}
 	return e.generated()
 }
 
-// isOwn reports whether a peer has presented the certificate of this server. The handshake proves that the peer has its key, too. So the
-// peer is this process, or a server with the same files, and the names and uses in the certificate do not matter.
+// isOwn reports whether a peer has presented the certificate of this server, or one from the cluster's CA. The handshake
+// proves that the peer has its key, too. So the peer is a server, and the names and uses in the certificate do not matter.
 func (e *Endpoint) isOwn(certs []*x509.Certificate) bool {
-	own, err := e.certificate()
-	return err == nil && len(certs) > 0 && bytes.Equal(certs[0].Raw, own.Certificate[0])
+	if len(certs) == 0 {
+		return false
+	}
+	if e.issuer != nil && e.issuer.HasIssued(certs[0]) {
+		return true
+	}
+	own, err := e.certificate(nil)
+	return err == nil && bytes.Equal(certs[0].Raw, own.Certificate[0])
 }
 
 // verify checks the chain of a peer. Without roots, those of the system are used. Without a name, none is checked.

@@ -16,7 +16,8 @@ import (
 const expiresSoon = 7 * 24 * time.Hour
 
 var expiryDesc = prometheus.NewDesc("goddard_tls_certificate_expiry_timestamp_seconds",
-	"When a certificate from a file expires, in seconds since 1970. use is server, client, grpc, mirror or remote.", []string{"use"}, nil)
+	"When a certificate from a file or the cluster's CA expires, in seconds since 1970. use is server, client, grpc, mirror, remote or ca.",
+	[]string{"use"}, nil)
 
 // FirstExpiry returns when the first certificate from a file expires, or the zero time if there is none.
 func (e *Endpoint) FirstExpiry() (first time.Time) {
@@ -37,6 +38,9 @@ func (e *Endpoint) Collect(to chan<- prometheus.Metric) {
 		if pair := w.get(); pair != nil {
 			to <- prometheus.MustNewConstMetric(expiryDesc, prometheus.GaugeValue, float64(pair.Leaf.NotAfter.Unix()), use)
 		}
+	}
+	if end := e.AuthorityEnd(); !end.IsZero() {
+		to <- prometheus.MustNewConstMetric(expiryDesc, prometheus.GaugeValue, float64(end.Unix()), "ca")
 	}
 }
 

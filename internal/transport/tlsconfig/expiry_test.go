@@ -33,7 +33,7 @@ func TestRenewalKeepsAValidCertificate(t *testing.T) {
 			t.Helper()
 			log.Reset()
 			time.Sleep(after)
-			if got := must(e.certificate()).Leaf.NotAfter.Sub(start); got != until {
+			if got := must(e.certificate(nil)).Leaf.NotAfter.Sub(start); got != until {
 				t.Errorf("the certificate lasts %v, want %v", got, until)
 			}
 			if text := log.String(); !strings.Contains(text, warning) || strings.Contains(text, "WARN") != (warning != "") {

@@ -68,7 +68,7 @@ const (
 	BackupSegment   = "segment"   // the file of a segment in BackupContents
 	BackupMetadata  = "metadata"  // the metadata of the cluster without secrets, as a JSON array of entries
 	BackupSecrets   = "secrets"   // likewise, the entries with secrets
-	BackupPasswords = "passwords" // like BackupSecrets, without the secret keys of users
+	BackupPasswords = "passwords" // like BackupSecrets, without the secret keys of users and the CA
 	BackupIDs       = "ids"       // BackupOrigin as JSON. It needs no snapshot, and slaves have it, too
 )
 

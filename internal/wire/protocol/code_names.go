@@ -203,6 +203,8 @@ var requestNames = map[int32]string{
 	SetListener:                          "SET_LISTENER",
 	OpenTunnel:                           "OPEN_TUNNEL",
 	DeclareOrigin:                        "DECLARE_ORIGIN",
+	GetCA:                                "GET_CA",
+	ChangeCA:                             "CHANGE_CA",
 	GetServerIdentity:                    "GET_SERVER_IDENTITY",
 	PlanPurge:                            "PLAN_PURGE",
 	SetQueueNumbers:                      "SET_QUEUE_NUMBERS",

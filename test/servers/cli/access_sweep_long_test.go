@@ -49,7 +49,7 @@ func routesAt(t *testing.T, addr string) (routes []int32) {
 // The requests that are admitted for a user with rights to other names than those in the request.
 var (
 	needNoRight = []int32{protocol.CheckClientConfig, protocol.GetRouteInfoByTopic, protocol.GetBrokerClusterInfo, protocol.QueryAllTopics,
-		protocol.FindCopies, protocol.EndLongPolls, protocol.GetFindings}
+		protocol.FindCopies, protocol.EndLongPolls, protocol.GetFindings, protocol.GetCA}
 	onlyOnGroup = []int32{
 		protocol.UnregisterClient, protocol.GetConsumerListByGroup, protocol.UpdateAndCreateSubscriptionGroup, protocol.UpdateAndCreateSubscriptionGroupList,
 		protocol.DeleteSubscriptionGroup, protocol.GetSubscriptionGroupConfig, protocol.GetConsumerConnectionList, protocol.GetConsumerRunningInfo,

@@ -69,6 +69,8 @@ func actionOf(action string, req *remoting.Command) string {
 		return "check definitions"
 	case req.Code == protocol.ControllerChangePlacement && header.Decode(req.Fields, &placement) == nil && placement.DryRun:
 		return "check placement"
+	case req.Code == protocol.ChangeCA && req.Fields.Text("action") == protocol.FinishCA:
+		return "replace CA"
 	case req.Code == protocol.ReadBackup:
 		return "back up secrets"
 	case req.Code == protocol.AuthGetUser, slices.Contains(copiedBySlaves, req.Code):

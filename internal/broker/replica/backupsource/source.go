@@ -219,7 +219,7 @@ func (s *Source) readMetadata(ctx context.Context, part string) ([]byte, error) 
 	_ = s.d.Metadata.Sync(ctx)
 	if part != protocol.BackupMetadata {
 		return s.d.Metadata.Export(func(e metadata.Entry) (any, bool) {
-			if part == protocol.BackupPasswords && e.Kind == auth.Users {
+			if part == protocol.BackupPasswords && (e.Kind == auth.Users || e.Kind == metadata.Authority) {
 				return withoutSecrets(e), true
 			}
 			return e.Value, !metadata.Public(e.Kind)
@@ -228,8 +228,11 @@ func (s *Source) readMetadata(ctx context.Context, part string) ([]byte, error) 
 	return s.d.Metadata.Export(func(e metadata.Entry) (any, bool) { return withoutSecrets(e), true })
 }
 
-// HasSecretKeys reports whether a user has a secret key.
+// HasSecretKeys reports whether a user has a secret key, or the cluster has a CA.
 func (s *Source) HasSecretKeys() bool {
+	if len(s.d.Metadata.List(metadata.Authority)) > 0 {
+		return true
+	}
 	return slices.ContainsFunc(s.d.Metadata.List(auth.Users), func(e metadata.Entry) bool { return auth.ChangesKeys(nil, e.Value) })
 }
 

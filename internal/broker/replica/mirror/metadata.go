@@ -21,7 +21,7 @@ import (
 // copiedKinds is the metadata that a mirror copies. Topics and groups come with the tables, and each first master imports them.
 var copiedKinds = []metadata.Kind{
 	auth.Users, auth.Passwords, metadata.Settings, metadata.KeyValues, metadata.Resends, metadata.Quotas,
-	metadata.NamespaceLimits,
+	metadata.NamespaceLimits, metadata.Authority,
 }
 
 func copiedEntries(s *metadata.Store) (entries []metadata.Entry) {
@@ -38,7 +38,8 @@ func hasSecretKey(e metadata.Entry) bool {
 func (p *Provider) exportMetadata(x *remoting.Exchange) ([]byte, error) {
 	const what = "copy the users to a mirror"
 	entries, caller := copiedEntries(p.Metadata), p.Gate.Caller(x)
-	if p.Gate.Guard != nil || slices.ContainsFunc(entries, hasSecretKey) {
+	isSecret := func(e metadata.Entry) bool { return e.Kind == metadata.Authority || hasSecretKey(e) }
+	if p.Gate.Guard != nil || slices.ContainsFunc(entries, isSecret) {
 		if err := p.Gate.CheckSecretKeys(caller, x.Conn.IsLocal(), what); err != nil {
 			return nil, err
 		}
@@ -113,8 +114,9 @@ func (s *session) metadata(ctx context.Context) ([]metadata.Entry, error) {
 // opsPerChange keeps a change below metadata.MaxChange.
 const opsPerChange = 100
 
-// CopyMetadata makes users, settings and quotas in a Store the same as at the source. A Java source has only its ordered topics. It needs the
-// connection on which the history was compared: a source that has lost its data must not empty the mirror.
+// CopyMetadata makes users, settings, quotas and the CA in a Store the same as at the source. A Java source has only its
+// ordered topics. It needs the connection on which the history was compared: a source that has lost its data must not
+// empty the mirror.
 //
 // guarded is whether the mirror has access control. Then the mirror keeps its own users if nobody at the source has a key.
 func (f *Follower) CopyMetadata(ctx context.Context, to *metadata.Store, guarded bool) error {

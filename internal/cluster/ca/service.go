@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package ca
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/cluster/metadata"
+	"github.com/goddard-mq/goddard/internal/observe/events"
+	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/vsync"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// entryKey is the key of the only entry of the kind metadata.Authority.
+const entryKey = "cluster"
+
+// Deps holds what a Service needs from its server. Any goroutine calls the functions.
+type Deps struct {
+	Metadata *metadata.Store
+	Now      func() time.Time
+	Logger   *slog.Logger
+	// Hosts returns a new list of the names and addresses of this server. They may have ports.
+	Hosts func() []string
+}
+
+// Service is the CA at one server. Its methods may be called concurrently. Only those with a context block.
+type Service struct {
+	d Deps
+
+	mu     vsync.Mutex
+	value  []byte                      // is the entry from which parsed was made
+	parsed []authority                 // has the current CA, and then the next one
+	issued map[string]*tls.Certificate // has the certificates of this server, by their signer and names
+}
+
+// New returns the Service of a server.
+func New(d Deps) *Service { return &Service{d: d, issued: map[string]*tls.Certificate{}} }
+
+func (s *Service) authorities() []authority {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.authoritiesLocked()
+}
+
+// authoritiesLocked returns the current CA and the next one, if they exist.
+func (s *Service) authoritiesLocked() []authority {
+	e, _ := s.d.Metadata.Get(metadata.Authority, entryKey)
+	if bytes.Equal(e.Value, s.value) {
+		return s.parsed
+	}
+	var err error
+	s.value = e.Value
+	if s.parsed, err = parseEntry(e); err != nil {
+		s.d.Logger.Error("the cluster's CA is damaged, so clients cannot verify this server", "err", err)
+	}
+	return s.parsed
+}
+
+func parseEntry(e metadata.Entry) ([]authority, error) {
+	if len(e.Value) == 0 {
+		return nil, nil
+	}
+	var value entry
+	if err := e.Decode(&value); err != nil {
+		return nil, err
+	}
+	var all []authority
+	for _, one := range []*stored{&value.Current, value.Next} {
+		if one == nil {
+			continue
+		}
+		a, err := one.parse()
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, a)
+	}
+	return all, nil
+}
+
+// Public returns the certificates that clients should trust: that of the current CA, and then that of the next one.
+func (s *Service) Public() (list []protocol.Authority) {
+	for _, a := range s.authorities() {
+		list = append(list, a.public())
+	}
+	return list
+}
+
+// createInterval is the time between two checks whether this server has to create the CA.
+const createInterval = 250 * time.Millisecond
+
+// Run creates the CA as soon as mayCreate returns true, unless the cluster has one. It returns when ctx ends.
+func (s *Service) Run(ctx context.Context, mayCreate func() bool) {
+	changes := s.d.Metadata.Watch(metadata.Authority)
+	defer changes.Close()
+	var fault faultlog.Fault
+	for {
+		var again <-chan time.Time
+		if _, exists := s.d.Metadata.Get(metadata.Authority, entryKey); !exists {
+			if s.d.Metadata.Shared() && mayCreate() {
+				if err := s.create(ctx); err != nil && ctx.Err() == nil {
+					fault.Failed(s.d.Logger, slog.LevelWarn, "cannot create the cluster's CA, retrying", "err", err)
+				}
+			}
+			again = time.After(createInterval)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-changes.C:
+		case <-again:
+		}
+	}
+}
+
+func (s *Service) create(ctx context.Context) error {
+	first, err := generate(s.d.Now())
+	if err != nil {
+		return err
+	}
+	_, err = s.d.Metadata.Change(ctx, metadata.Put(metadata.Authority, entryKey, entry{Current: first}).If(0))
+	if errors.Is(err, metadata.ErrConflict) { // This server's copy was behind.
+		return nil
+	}
+	if err == nil {
+		s.d.Logger.Info("the cluster's CA was created", "id", first.id(), events.Key.Attr())
+	}
+	return err
+}
+
+// Errors of Begin and Finish. The others are those of metadata.Store.Change.
+var (
+	ErrNoCA    = errors.New("the cluster has no CA")
+	ErrNotNext = errors.New("this is not the next CA of the cluster: begin with 'goddard cluster ca rotate'")
+)
+
+// Begin adds a next CA, unless there is one.
+func (s *Service) Begin(ctx context.Context) error {
+	return s.update(ctx, "the cluster has a next CA", func(e *entry) (changedID string, err error) {
+		if e.Next != nil {
+			return "", nil
+		}
+		next, err := generate(s.d.Now())
+		e.Next = &next
+		return next.id(), err
+	})
+}
+
+// Finish replaces the current CA by the next one, which must have the id. A repetition succeeds.
+func (s *Service) Finish(ctx context.Context, id string) error {
+	return s.update(ctx, "the cluster's CA was replaced", func(e *entry) (changedID string, err error) {
+		switch {
+		case e.Current.id() == id:
+			return "", nil
+		case e.Next == nil || e.Next.id() != id:
+			return "", ErrNotNext
+		}
+		*e = entry{Current: *e.Next}
+		return id, nil
+	})
+}
+
+// update stores what change makes of the newest entry, and logs the event. change returns the id of the CA that it has
+// added or promoted, or "" if there is nothing to store.
+func (s *Service) update(ctx context.Context, event string, change func(*entry) (changedID string, err error)) error {
+	if err := s.d.Metadata.Sync(ctx); err != nil {
+		return err
+	}
+	for {
+		old, exists := s.d.Metadata.Get(metadata.Authority, entryKey)
+		if !exists {
+			return ErrNoCA
+		}
+		var value entry
+		if err := old.Decode(&value); err != nil {
+			return err
+		}
+		id, err := change(&value)
+		if err != nil || id == "" {
+			return err
+		}
+		_, err = s.d.Metadata.Change(ctx, metadata.Put(metadata.Authority, entryKey, value).If(old.Revision))
+		if err == nil {
+			s.d.Logger.Info(event, "id", id, events.Key.Attr())
+		}
+		if !errors.Is(err, metadata.ErrConflict) || ctx.Err() != nil {
+			return err
+		}
+	}
+}
