@@ -247,6 +247,9 @@ func (j *joiner) create(others []protocol.ControllerJoinResponse) error {
 		s.addGroup(j.cfg.Cluster, j.cfg.Group).Origin = nodeName(id)
 	}
 	s.Placement = newPlacement(j.cfg.Replicas, j.cfg.PlacedGroups, others)
+	if s.Placement == nil && j.beginsEmpty(others) && j.undecidedFounders(others) > defaultReplicas {
+		s.Placement = newPlacement(defaultReplicas, j.cfg.PlacedGroups, others)
+	}
 	servers := append(others,
 		protocol.ControllerJoinResponse{NodeID: int64(id), Groups: strings.Join(j.cfg.Stored, ";")})
 	if j.cfg.Restored {
@@ -277,6 +280,23 @@ func (j *joiner) create(others []protocol.ControllerJoinResponse) error {
 	return j.storage.install(&raftpb.Snapshot{Data: b, Metadata: &raftpb.SnapshotMetadata{
 		Index: new(uint64(1)), Term: new(uint64(1)), ConfState: &raftpb.ConfState{Voters: []uint64{id}},
 	}}, &raftpb.HardState{Term: new(uint64(1)), Commit: new(uint64(1))})
+}
+
+// defaultReplicas is the number of servers of each group in a new cluster that has more servers than that, if no server
+// has a setting. A restored cluster that needs a placement gets it too.
+const defaultReplicas = 3
+
+// undecidedFounders returns how many of the first servers leave the number of replicas open. others may have several
+// answers of one server, and those of this server.
+func (j *joiner) undecidedFounders(others []protocol.ControllerJoinResponse) int {
+	self := protocol.ControllerJoinResponse{NodeID: int64(j.view.id), NoReplicasChosen: j.cfg.NoReplicasChosen}
+	ids := map[int64]bool{}
+	for _, h := range slices.Concat(others, []protocol.ControllerJoinResponse{self}) {
+		if h.NoReplicasChosen {
+			ids[h.NodeID] = true
+		}
+	}
+	return len(ids)
 }
 
 // beginsEmpty reports whether a new cluster has nothing that an earlier version has written or must read. others are

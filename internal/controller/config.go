@@ -55,6 +55,9 @@ type Config struct {
 	// Replicas is the number of servers that have each group, if this server creates the cluster. With 0, every server
 	// has every group, unless another server in Join has set a number.
 	Replicas int
+	// NoReplicasChosen is true if this server has brokers for any group, and nobody has chosen Replicas. See
+	// defaultReplicas.
+	NoReplicasChosen bool
 	// PlacedGroups is the number of groups in a new cluster that has a number of replicas. With 0, there are as many
 	// groups as servers.
 	PlacedGroups int

@@ -95,6 +95,8 @@ func (a *admissions) joinRequest(x *remoting.Exchange) (*remoting.Command, error
 			Format:   dataformat.Current,
 			Replicas: int32(a.cfg.Replicas),
 			Groups:   strings.Join(a.cfg.Stored, ";"),
+
+			NoReplicasChosen: a.cfg.NoReplicasChosen,
 		})}, nil
 	}
 	return a.forwarder.atLeader(func(x *remoting.Exchange, done func(*remoting.Command, error)) {

@@ -14,10 +14,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// restoredReplicas is the number of servers of each group in a restored cluster that needs a placement, unless a server
-// has a setting.
-const restoredReplicas = 3
-
 // fitToStores gives a new cluster the groups of which its first servers have messages.
 func (s *State) fitToStores(cfg *Config, servers []protocol.ControllerJoinResponse) {
 	stored := []string{cfg.Group}
@@ -42,7 +38,7 @@ func (s *State) fitToStores(cfg *Config, servers []protocol.ControllerJoinRespon
 	// Without a placement, the names must be consecutive, and only the first one can be chosen freely.
 	needsPlacement := func(name string) bool { return isPlacedName(name) && !slices.Contains(s.ServerGroups(), name) }
 	if s.Placement == nil && slices.ContainsFunc(stored, needsPlacement) {
-		s.Placement = newPlacement(restoredReplicas, cfg.PlacedGroups, servers)
+		s.Placement = newPlacement(defaultReplicas, cfg.PlacedGroups, servers)
 	}
 	if p := s.Placement; p != nil {
 		p.Founding.Groups = cmp.Or(p.Founding.Groups, 1) // All stored groups are placed anyway, so this adds none.

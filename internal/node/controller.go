@@ -32,6 +32,8 @@ type ClusterConfig struct {
 	Groups int
 	// Replicas is the number of servers of each group in a new cluster; 0: every server has every group.
 	Replicas int
+	// NoReplicasChosen is true if no flag has set Replicas. A new cluster of more than three such servers gets three.
+	NoReplicasChosen bool
 }
 
 // defaultGroup is the name of the broker group of a new cluster without a setting.
@@ -77,6 +79,7 @@ func (n *node) newController() (*controller.Controller, error) {
 		cfg.Brought = n.cfg.broughtStores()
 		cfg.FirstEntries = n.cfg.firstEntries()
 		cfg.Replicas, cfg.PlacedGroups, cfg.Report = c.Replicas, c.Groups, n.serverReport(protocol.AnyGroup)
+		cfg.NoReplicasChosen = c.NoReplicasChosen && !c.Named
 		if c.Named {
 			cfg.Report.Group = b.Identity.Name
 		}

@@ -39,6 +39,8 @@ func (n *node) isJudge() bool {
 func (n *node) reportFindings(q findings.Query) findings.Report {
 	r := n.judge.Report(q)
 	r.CertificateEnd = n.tls.FirstExpiry()
+	r.AuthorityEnd = n.tls.AuthorityEnd()
+	r.Unnamed = n.tls.Unnamed(n.advertised())
 	if _, reachable := n.cfg.NetworkHost(); reachable && n.users.Guard().Mode() != protocol.AccessOn {
 		r.Open, r.OpenByChoice = true, n.cfg.AccessDeclined
 	}

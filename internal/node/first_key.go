@@ -30,7 +30,7 @@ func ReadFirstKey(path string) (string, error) {
 	}
 	secret := strings.TrimSpace(string(text))
 	if len(secret) < minFirstKey || len(secret) > 256 || strings.ContainsAny(secret, "\r\n") {
-		return "", fmt.Errorf("--first-key-file %s: want one line of %d to 256 characters, such as the output of 'openssl rand -hex 32'", path, minFirstKey)
+		return "", fmt.Errorf("--first-key-file %s: want one line of %d to 256 characters, as 'goddard key create' writes it", path, minFirstKey)
 	}
 	return secret, nil
 }

@@ -217,7 +217,7 @@ func RemoveServer(ctx context.Context, a *admin.Conn, addr string) error {
 	return fmt.Errorf("remove server %s: %w", addr, err)
 }
 
-// Responding returns which of the controllers respond, by address.
+// Responding returns which of the controllers respond, by address. A certificate that is not accepted is a response.
 func Responding(ctx context.Context, a *admin.Conn, c *Controllers) map[string]bool {
 	nodes := make([]admin.Node, len(c.Addrs))
 	for i, addr := range c.Addrs {
@@ -225,7 +225,7 @@ func Responding(ctx context.Context, a *admin.Conn, c *Controllers) map[string]b
 	}
 	answers, _ := admin.Each("ask controllers", nodes, func(n admin.Node) (bool, error) {
 		_, err := a.Ask(ctx, n.Addr, &remoting.Command{Code: protocol.ControllerGetMetadataInfo})
-		return err == nil, err
+		return err == nil || untrustedIn(err) != nil, err
 	})
 	responding := map[string]bool{}
 	for i, ok := range answers {

@@ -5,6 +5,8 @@ package clusteradmin
 
 import (
 	"context"
+	"crypto/tls"
+	"errors"
 	"maps"
 	"net/url"
 	"slices"
@@ -35,6 +37,14 @@ type NodeInfo struct {
 	admin.Node
 	Table   map[string]string
 	Refused bool // the caller has no right to read the state
+	// Untrusted is set if the node runs, but the caller does not accept its certificate.
+	Untrusted *tls.CertificateVerificationError `json:"-"`
+}
+
+// untrustedIn returns the reason for which a request has failed if that is the server's certificate, and otherwise nil.
+func untrustedIn(err error) *tls.CertificateVerificationError {
+	fault, _ := errors.AsType[*tls.CertificateVerificationError](err)
+	return fault
 }
 
 // Number returns a number from the table, 0 if there is none.
@@ -86,7 +96,7 @@ func nodeInfos(ctx context.Context, a *admin.Conn, t admin.Target, h *protocol.R
 	return admin.Each("ask for the state of the brokers", nodes, func(n admin.Node) (NodeInfo, error) {
 		resp, err := a.Ask(ctx, n.Addr, &remoting.Command{Code: protocol.GetBrokerRuntimeInfo, Header: header.Of(h)})
 		if err != nil {
-			return NodeInfo{Node: n, Refused: protocol.HasCode(err, protocol.NoPermission)}, err
+			return NodeInfo{Node: n, Refused: protocol.HasCode(err, protocol.NoPermission), Untrusted: untrustedIn(err)}, err
 		}
 		info, err := admin.Read[protocol.KVTable](resp, "the state of "+n.String())
 		if err != nil {
@@ -160,6 +170,8 @@ type NameServerState struct {
 	Addr     string
 	Responds bool
 	Outdated bool // it lacks a master, or has no contact with the leader of the controllers
+	// Untrusted is as in NodeInfo.
+	Untrusted *tls.CertificateVerificationError `json:"-"`
 	// Clashes maps broker names to the addresses of brokers that are refused, because another cluster has the name.
 	Clashes url.Values
 	// Groups has the names of the registered broker groups by cluster. It is nil if the name server has not responded, or if
@@ -179,6 +191,7 @@ func NameServerStates(ctx context.Context, a *admin.Conn) ([]NameServerState, er
 		asking.Go(func() {
 			resp, err := a.Ask(ctx, addr, &remoting.Command{Code: protocol.GetBrokerClusterInfo})
 			states[i] = NameServerState{Addr: addr, Responds: err == nil, Outdated: err == nil && route.IsOutdated(resp)}
+			states[i].Untrusted = untrustedIn(err)
 			if err == nil {
 				states[i].Clashes, _ = url.ParseQuery(resp.Fields.Text(protocol.ClashField)) // It returns the valid pairs.
 				states[i].Groups = registeredGroups(resp)

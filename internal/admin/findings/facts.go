@@ -93,6 +93,10 @@ type Report struct {
 	Confinement string `json:"confinement,omitempty"`
 	// CertificateEnd is when the first certificate of the server expires. It is zero if there is none.
 	CertificateEnd time.Time `json:"certificateEnd,omitzero"`
+	// AuthorityEnd is when the cluster's CA expires. It is zero if the server uses none.
+	AuthorityEnd time.Time `json:"authorityEnd,omitzero"`
+	// Unnamed lists the hosts that the server advertises, and that its certificate from a file does not name.
+	Unnamed []string `json:"unnamed,omitempty"`
 	// SmallDisk says why the disk is too small for the brokers of the server, and what fits. It is empty otherwise.
 	SmallDisk string `json:"smallDisk,omitempty"`
 	// Open is true if the server serves everybody in the network, and OpenByChoice if it has --auth=off for that.

@@ -42,6 +42,7 @@ const (
 	MirrorConflict Kind = "mirror_conflict"
 	MirrorBehind   Kind = "mirror_behind"
 	Certificate    Kind = "certificate_expires"
+	BadCertificate Kind = "wrong_certificate"
 	Unprotected    Kind = "unprotected"
 	OpenToNetwork  Kind = "open_to_network"
 	UpgradeOpen    Kind = "upgrade_unfinished"
@@ -59,7 +60,7 @@ func Kinds() []Kind {
 		NotChecked, NoMajority, NoLeader, NoMaster, ServerDown, ServerImpaired, NameClash, ReplicaBehind, Incomplete,
 		SendsRefused, SendsFailed, TopicRefused, DiskFull, DiskTooSmall, TierLate, BackupLate, MirrorStopped, MirrorConflict,
 		MirrorBehind, Certificate, Unprotected, UpgradeOpen, Undecided, NoMembers, NoProgress, DeadLetters, GroupStopped,
-		OpenToNetwork, Unregistered, Unasked, MessagesLost, Unconfirmed,
+		OpenToNetwork, Unregistered, Unasked, MessagesLost, Unconfirmed, BadCertificate,
 	}
 	for _, fault := range protocol.FaultKinds {
 		kinds = append(kinds, Kind(fault))

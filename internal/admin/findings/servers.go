@@ -104,8 +104,11 @@ func (j *judgement) nameServers() {
 		for name := range s.Clashes {
 			clashes[s.Clashes.Get(name)] = name
 		}
+		switch {
+		case s.Untrusted != nil:
+			j.untrusted(OfCluster, s.Addr, s.Untrusted)
 		// Controllers report their servers themselves, perhaps under other addresses.
-		if !s.Responds && j.State == nil && len(j.Nodes) > 0 {
+		case !s.Responds && j.State == nil && len(j.Nodes) > 0:
 			j.add(ServerDown, Warning, OfCluster, s.Addr, describeCluster,
 				j.Say("The name server at %s does not respond.", s.Addr)).grace = restartGrace
 		}
@@ -182,6 +185,8 @@ func (j *judgement) brokers() {
 		switch title := j.Node(n.Title()); {
 		case n.Refused:
 			j.add(NotChecked, Error, OfBroker, n.Addr, "acl refusals", j.Say("Broker %s at %s refuses the credentials.", title, n.Addr))
+		case n.Untrusted != nil:
+			j.untrusted(OfBroker, n.Addr, n.Untrusted)
 		case n.Table != nil:
 			j.sends(n, title)
 			j.storage(n, title)

@@ -13,13 +13,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// These are the times before the end of a certificate from which it is a notice, and a warning.
-const (
-	certificateNotice  = 14 * 24 * time.Hour
-	certificateWarning = 2 * 24 * time.Hour
-)
-
-// upkeep adds late backups, certificates that expire, missing or unequal access control, and an unfinished upgrade.
+// upkeep adds late backups, faults of certificates, missing or unequal access control, and an unfinished upgrade.
 func (j *judgement) upkeep() {
 	for _, b := range j.Backups {
 		if b.Late {
@@ -27,17 +21,7 @@ func (j *judgement) upkeep() {
 		}
 	}
 	j.unconfirmedOwners()
-	for _, r := range j.Reports {
-		left := time.Until(r.CertificateEnd)
-		if r.CertificateEnd.IsZero() || left >= certificateNotice {
-			continue
-		}
-		f := j.add(Certificate, Notice, OfBroker, r.Addr, "doctor",
-			j.Say("A certificate of the server at %s is valid only until %s.", r.Addr, r.CertificateEnd.UTC().Format(time.RFC3339)))
-		if left < certificateWarning {
-			f.Severity = Warning
-		}
-	}
+	j.certificates()
 	j.openServers()
 	if open := accessadmin.Unprotected(j.Nodes); len(open) > 0 {
 		cause := j.Say("Access control is not enforced at %s, unlike at the other brokers. Start these servers with --auth.", strings.Join(open, ", "))

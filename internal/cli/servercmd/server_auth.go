@@ -195,7 +195,7 @@ func (f *serverFlags) setAccess(s *settings, environ []string) {
 	}
 	if s.node.Cluster != nil && f.keyFile == "" && c.Guard.Inner.AccessKey == "" && c.Plain == nil {
 		faults = append(faults, errors.New("access control in a cluster needs --cluster-key-file, so that the servers can authenticate each other: "+
-			"create a key with 'openssl rand -hex 32', and use the same file on all servers"))
+			"create a key with 'goddard key create FILE', and use the same file on all servers"))
 	}
 	if b := s.node.Broker; b != nil && c.Stored {
 		if dir := filepath.Join(b.Store.Root, "config", "users"); command.Exists(dir) {

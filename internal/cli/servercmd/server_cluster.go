@@ -10,6 +10,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/spf13/pflag"
+
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/node"
@@ -58,7 +60,7 @@ func (f *serverFlags) controllerAddr() (string, error) {
 }
 
 // setCluster completes the settings of a server of a cluster.
-func (f *serverFlags) setCluster(s *settings, r roles) error {
+func (f *serverFlags) setCluster(s *settings, flags *pflag.FlagSet, r roles) error {
 	s.node.Rack = f.rack
 	if s.node.Cluster != nil { // see controllerOfFile
 		return nil
@@ -75,6 +77,7 @@ func (f *serverFlags) setCluster(s *settings, r roles) error {
 		return nil
 	}
 	c := &node.ClusterConfig{Join: f.join, Dir: s.node.ControllerDir, Advertise: f.advertise, Groups: f.groups, Replicas: f.replicas}
+	c.NoReplicasChosen = r.nameServer && !flags.Changed("replicas")
 	if r.controller {
 		var err error
 		if c.Listen, err = f.controllerAddr(); err != nil {

@@ -133,12 +133,11 @@ func (f *serverFlags) addTo(cmd *cobra.Command, r roles) {
 	f.addAuth(flags, r)
 	if r.nameServer && r.broker {
 		flags.IntVar(&f.groups, "groups", 0,
-			"number of broker groups in the cluster; without --replicas, each group has a replica on every "+
-				"server (default: the number that the cluster has; for a new cluster 3, or with --replicas one "+
-				"group for each server)")
+			"number of broker groups in the cluster (default: the number that the cluster has; a new cluster gets "+
+				"one group for each server, or 3 if every server has every group)")
 		flags.IntVar(&f.replicas, "replicas", 0,
-			"number of replicas of each broker group, if this start creates the cluster; 3 is recommended "+
-				"(default: all servers)")
+			"number of replicas of each broker group, if this start creates the cluster; with 0, every server "+
+				"has every group (default: 3 for more than three servers, otherwise 0)")
 		flags.StringVar(&f.rack, "rack", "",
 			"`NAME` shared by servers that can fail together, such as a rack or a zone; the replicas of a "+
 				"group are placed in different racks")

@@ -246,7 +246,7 @@ func (f *serverFlags) completeNode(s *settings, flags *pflag.FlagSet, r roles, e
 	}
 	s.node.Remote.Credentials = command.CredentialsInEnvironment()
 	s.warnings = slices.Concat(s.warnings, s.loaded.Warnings, s.loaded.Unused())
-	if err := f.setCluster(s, r); err != nil {
+	if err := f.setCluster(s, flags, r); err != nil {
 		return err
 	}
 	if s.node.Mirror, err = f.mirror.config(s.node.Cluster, environ); err != nil {

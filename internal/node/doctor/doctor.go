@@ -221,6 +221,18 @@ func (d *diagnosis) checkNameServers(ctx context.Context) {
 	}
 }
 
+// advertised returns the addresses that the server gives to clients.
+func (d *diagnosis) advertised() (addrs []string) {
+	if d.cfg.Broker != nil {
+		addr, _, _ := brokerconfig.Advertised(d.cfg.Broker.Identity) // checkAddress reports an error.
+		addrs = append(addrs, addr)
+	}
+	for _, l := range d.cfg.Listeners {
+		addrs = append(addrs, l.Advertised)
+	}
+	return addrs
+}
+
 // checkTLS adds findings about the certificates.
 func (d *diagnosis) checkTLS() {
 	const check = "TLS"
@@ -232,7 +244,12 @@ func (d *diagnosis) checkTLS() {
 	for _, warning := range endpoint.Warnings() {
 		d.add(check, Warning, "", "%s", warning) // it names the remedy
 	}
-	if len(endpoint.Warnings()) == 0 && d.cfg.TLS.Settings != (tlsconfig.Settings{}) {
+	unnamed := endpoint.Unnamed(d.advertised())
+	if len(unnamed) > 0 {
+		d.add(check, Warning, "get a certificate with these names, or advertise names that it has",
+			"the certificate does not name %s, so clients that check names cannot connect", strings.Join(unnamed, ", "))
+	}
+	if len(endpoint.Warnings())+len(unnamed) == 0 && d.cfg.TLS.Settings != (tlsconfig.Settings{}) {
 		d.add(check, OK, "", "%s", endpoint)
 	}
 }

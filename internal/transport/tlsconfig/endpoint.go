@@ -73,7 +73,7 @@ func Open(cfg Config) (*Endpoint, error) {
 		return nil, err
 	}
 	e.policy, err = s.policy()
-	e.warnings = s.doubts(e.policy)
+	e.warnings = s.doubts(e.policy, cfg.ExpectsIssuer)
 	if err = errors.Join(err, e.openFiles()); err != nil {
 		if len(s.protections()) > 0 {
 			return nil, err

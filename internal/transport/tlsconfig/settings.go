@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode"
 )
 
 // Settings holds the settings as they are written. All are texts, because servers of earlier releases start with values that are not
@@ -20,6 +21,7 @@ type Settings struct {
 	ServerCert string `rmq:"tls.server.certPath,fixed"`
 	ServerKey  string `rmq:"tls.server.keyPath,fixed"`
 	ServerPass string `rmq:"tls.server.keyPassword,fixed"`
+	Names      string `rmq:"tls.server.names,fixed"` // Goddard's own
 
 	ClientAuth  string `rmq:"tls.server.need.client.auth,fixed"`
 	AuthClient  string `rmq:"tls.server.authClient,fixed"`
@@ -34,6 +36,11 @@ type Settings struct {
 	ClientCert  string `rmq:"tls.client.certPath,fixed"`
 	ClientKey   string `rmq:"tls.client.keyPath,fixed"`
 	ClientPass  string `rmq:"tls.client.keyPassword,fixed"`
+}
+
+// ExtraNames returns the further names and addresses for the certificate from the cluster's CA.
+func (s *Settings) ExtraNames() []string {
+	return strings.FieldsFunc(word(s.Names), func(r rune) bool { return r == ',' || r == ';' || unicode.IsSpace(r) })
 }
 
 // Mode is which connections a port accepts.
@@ -100,6 +107,11 @@ func (s *Settings) policy() (policy, error) {
 	if p.dials = enable || use || p.mode == Enforcing; p.dials {
 		p.authServer = implied("tls.client.authServer", s.AuthServer, s.ClientTrust != "")
 	}
+	for _, name := range s.ExtraNames() {
+		if _, ok := certificateName(name); !ok {
+			faults = append(faults, fmt.Errorf("tls.server.names: %.100q is no host name in ASCII, and no IP address", name))
+		}
+	}
 	asks := p.clientAuth != noCertificate
 	switch {
 	case p.mode == Disabled && required:
@@ -138,8 +150,8 @@ func (s *Settings) protections() []string {
 	return list
 }
 
-// doubts returns a sentence for each setting that protects less than it seems to.
-func (s *Settings) doubts(p policy) []string {
+// doubts returns a sentence for each setting that protects less than it seems to. See Config for expectsIssuer.
+func (s *Settings) doubts(p policy, expectsIssuer bool) []string {
 	var list []string
 	add := func(is bool, text string) {
 		if is {
@@ -151,8 +163,9 @@ func (s *Settings) doubts(p policy) []string {
 	add(!asks && p.authClient, "tls.server.authClient=true has no effect: clients are not asked for certificates without tls.server.need.client.auth")
 	add(p.mode == Permissive && p.clientAuth == requiredCertificate,
 		"clients without a certificate can still connect without TLS: set tls.server.mode=enforcing")
-	add(p.mode == Enforcing && s.ServerCert == "",
+	add(p.mode == Enforcing && s.ServerCert == "" && !expectsIssuer,
 		"clients cannot verify this server, because its certificate is generated: set tls.server.certPath and tls.server.keyPath")
+	add(s.Names != "" && s.ServerCert != "", "tls.server.names has no effect: tls.server.certPath is used")
 	add(strings.EqualFold(word(s.TestMode), "true") && s.ServerCert != "", "tls.test.mode.enable=true has no effect: tls.server.certPath is used")
 	add(p.mode == Enforcing && strings.EqualFold(word(s.Enable), "false"),
 		"tls.enable=false has no effect: with tls.server.mode=enforcing, this server connects to others with TLS")

@@ -262,6 +262,8 @@ func (q *ControllerJoinRequest) CheckAccess(mode string) error {
 // ControllerJoinResponse is the header of the response to CONTROLLER_JOIN (900102).
 type ControllerJoinResponse struct {
 	Replicas int32 `header:"replicas,omitempty"` // see ControllerJoinRequest; of a server that belongs to no cluster
+	// NoReplicasChosen is true if the server that answers belongs to no cluster, and leaves the number of replicas open.
+	NoReplicasChosen bool `header:"noReplicasChosen,omitempty"`
 	// Format is the highest data format that a server understands which answers and belongs to no cluster.
 	Format int `header:"dataFormat,omitempty"`
 
