@@ -62,45 +62,97 @@ func shell(t *testing.T, dir string, env []string, script string) (string, error
 	return string(out), err
 }
 
+// production is the cluster of the page, with all machines on this one.
+type production struct {
+	t                  *testing.T
+	blocks             []string
+	etc, data, backups string
+	addrs, listeners   []string
+	servers            []*process
+}
+
+// These are the blocks of commands on the page.
+const (
+	keyBlock = iota
+	startBlock
+	loginBlock
+	applicationBlock
+	backupBlock
+	furtherFlagsBlock
+)
+
+// startProduction follows the page up to its start command, to which it adds flags.
+func startProduction(t *testing.T, prepare func(*production) (flags string)) *production {
+	p := &production{t: t, blocks: productionBlocks(t, "sh"), etc: t.TempDir(), data: t.TempDir(), backups: t.TempDir()}
+	for range 3 {
+		p.addrs = append(p.addrs, address(freePort(t)))
+		p.listeners = append(p.listeners, address(freePort(t)))
+	}
+	p.want(true, "", p.blocks[keyBlock])
+	line := p.blocks[startBlock] + prepare(p)
+	for i, addr := range p.addrs {
+		p.servers = append(p.servers, startMachine(t, addr, nil, strings.Fields(p.on(i, line))[1:]))
+	}
+	awaitOutput(t, "started in", 3, p.servers)
+	awaitOutput(t, "CA was created", 1, p.servers)
+	awaitOutput(t, "these users are administrators", 3, p.servers)
+	return p
+}
+
+// on adapts a script to a machine. The listener of the first server stands for the load balancer, which only passes
+// connections on.
+func (p *production) on(machine int, script string) string {
+	return strings.NewReplacer("/etc/goddard", p.etc, "/var/lib/goddard", fmt.Sprint(p.data, "/", machine), "/mnt/backup", p.backups,
+		"\\\n", "", "=:9880", "="+p.listeners[machine], "mq0:9880", p.listeners[0],
+		"mq1,mq2,mq3", strings.Join(p.addrs, ","), "mq1", "127.0.0.1", "0.0.0.0", "127.0.0.1").Replace(script)
+}
+
+// want runs a script on the first machine, and checks its result and a text in its output.
+func (p *production) want(succeeds bool, text, script string) string {
+	p.t.Helper()
+	out, err := shell(p.t, p.etc, nil, p.on(0, script))
+	if (err == nil) != succeeds || !strings.Contains(out, text) {
+		p.t.Fatalf("%s: %v, want %q in:\n%s", script, err, text, out)
+	}
+	return out
+}
+
+// eventually repeats a script until it succeeds.
+func (p *production) eventually(script string) {
+	p.t.Helper()
+	var out string
+	defer func() { p.t.Logf("%s:\n%s", script, out) }()
+	testrun.Eventually(p.t, script, func() bool {
+		var err error
+		out, err = shell(p.t, p.etc, nil, p.on(0, script))
+		return err == nil
+	})
+}
+
+// useIt runs the commands of the page that prepare an application, and returns its secret key.
+func (p *production) useIt() string {
+	p.t.Helper()
+	p.eventually("GODDARD_CLUSTER_KEY_FILE=cluster.key goddard user list -n mq1,mq2,mq3")
+	return regexp.MustCompile(`\b[A-Z2-7]{26}\b`).FindString(p.want(true, "shop", p.blocks[loginBlock]))
+}
+
 func TestProductionPage(t *testing.T) {
 	t.Parallel()
-	if _, err := exec.LookPath("openssl"); err != nil {
-		t.Skip("the page needs openssl")
-	}
-	blocks, etc, data, backups := productionBlocks(t, "sh"), t.TempDir(), t.TempDir(), t.TempDir()
-	addrs := []string{address(freePort(t)), address(freePort(t)), address(freePort(t))}
-	all := strings.Join(addrs, ",")
-	// The listener of the first server stands for the load balancer, which only passes connections on.
-	listeners := []string{address(freePort(t)), address(freePort(t)), address(freePort(t))}
-	on := func(machine int, script string) string {
-		return strings.NewReplacer("/etc/goddard", etc, "/var/lib/goddard", fmt.Sprint(data, "/", machine), "/mnt/backup", backups, "\\\n", "",
-			"=:9880", "="+listeners[machine], "mq0:9880", listeners[0],
-			"DNS:mq1", "IP:127.0.0.1", "mq1,mq2,mq3", all, "mq1:9876,mq2:9876,mq3:9876", all, "mq1", "127.0.0.1").Replace(script)
-	}
-	want := func(succeeds bool, text, script string) string {
-		t.Helper()
-		out, err := shell(t, etc, nil, on(0, script))
-		if (err == nil) != succeeds || !strings.Contains(out, text) {
-			t.Fatalf("%s: %v, want %q in:\n%s", script, err, text, out)
-		}
-		return out
-	}
-	want(true, "", blocks[0])
-	var servers []*process
-	for i, addr := range addrs {
-		servers = append(servers, startMachine(t, addr, nil, strings.Fields(on(i, blocks[1]))[1:]))
-	}
-	awaitOutput(t, "started in", 3, servers)
-	awaitOutput(t, "first administrator was created", 1, servers)
-	awaitOutput(t, "scheduled backup created", 1, servers)
-	secret := regexp.MustCompile(`\b[A-Z2-7]{26}\b`).FindString(want(true, "shop", blocks[2]))
+	p := startProduction(t, func(p *production) string {
+		p.want(true, "", p.blocks[backupBlock])
+		return p.blocks[furtherFlagsBlock]
+	})
+	want := p.want
+	awaitOutput(t, "scheduled backup created", 1, p.servers)
+	secret := p.useIt()
 
-	want(true, "offset 0", strings.Replace(blocks[3], "GODDARD_SECRET_KEY=...", "GODDARD_SECRET_KEY="+secret, 1))
+	want(true, "offset 0", strings.Replace(p.blocks[applicationBlock], "GODDARD_SECRET_KEY=...", "GODDARD_SECRET_KEY="+secret, 1))
+	want(true, "", "goddard backup status; goddard console password --data /var/lib/goddard")
 	// The drill itself has its own test, because it waits for timers.
-	want(true, "orders", "goddard context set prod -n mq0:9880; goddard topic list")
+	want(true, "orders", "goddard context login prod -n mq0:9880; goddard produce orders drill; goddard topic list")
 
-	plain := "NAMESRV_ADDR=" + all + " "
-	anonymous := plain + "GODDARD_TLS_CA_FILE=tls.pem "
+	plain := "NAMESRV_ADDR=mq1,mq2,mq3 "
+	anonymous := plain + "GODDARD_TLS_CA_FILE=ca.pem "
 	shop := "GODDARD_ACCESS_KEY=shop GODDARD_SECRET_KEY=" + secret
 	want(true, "", "export "+anonymous+shop+"; goddard produce orders paid")
 	want(false, "no permission", "export "+anonymous+shop+"; goddard backup status")
@@ -111,7 +163,7 @@ func TestProductionPage(t *testing.T) {
 	want(false, "goddard topic create", "goddard produce ordrs paid")
 
 	// A context keeps its keys and its TLS when it gets other addresses.
-	want(true, "created backup", "cd /; goddard context set prod -n "+addrs[1]+"; goddard produce orders sent; goddard backup create file:///mnt/backup/goddard")
+	want(true, "created backup", "cd /; goddard context set prod -n "+p.addrs[1]+"; goddard produce orders sent; goddard backup create file:///mnt/backup/goddard")
 	want(false, "used together", "goddard context set prod --access-key other")
 	want(false, "not signed", "goddard context set prod --access-key ''; goddard produce orders sent")
 }

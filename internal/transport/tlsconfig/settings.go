@@ -21,7 +21,7 @@ type Settings struct {
 	ServerCert string `rmq:"tls.server.certPath,fixed"`
 	ServerKey  string `rmq:"tls.server.keyPath,fixed"`
 	ServerPass string `rmq:"tls.server.keyPassword,fixed"`
-	Names      string `rmq:"tls.server.names,fixed"` // Goddard's own
+	Names      string `rmq:"tls.server.extraNames,fixed"` // Goddard's own
 
 	ClientAuth  string `rmq:"tls.server.need.client.auth,fixed"`
 	AuthClient  string `rmq:"tls.server.authClient,fixed"`
@@ -109,7 +109,7 @@ func (s *Settings) policy() (policy, error) {
 	}
 	for _, name := range s.ExtraNames() {
 		if _, ok := certificateName(name); !ok {
-			faults = append(faults, fmt.Errorf("tls.server.names: %.100q is no host name in ASCII, and no IP address", name))
+			faults = append(faults, fmt.Errorf("tls.server.extraNames: %.100q is no host name in ASCII, and no IP address", name))
 		}
 	}
 	asks := p.clientAuth != noCertificate
@@ -165,7 +165,7 @@ func (s *Settings) doubts(p policy, expectsIssuer bool) []string {
 		"clients without a certificate can still connect without TLS: set tls.server.mode=enforcing")
 	add(p.mode == Enforcing && s.ServerCert == "" && !expectsIssuer,
 		"clients cannot verify this server, because its certificate is generated: set tls.server.certPath and tls.server.keyPath")
-	add(s.Names != "" && s.ServerCert != "", "tls.server.names has no effect: tls.server.certPath is used")
+	add(s.Names != "" && s.ServerCert != "", "tls.server.extraNames has no effect: tls.server.certPath is used")
 	add(strings.EqualFold(word(s.TestMode), "true") && s.ServerCert != "", "tls.test.mode.enable=true has no effect: tls.server.certPath is used")
 	add(p.mode == Enforcing && strings.EqualFold(word(s.Enable), "false"),
 		"tls.enable=false has no effect: with tls.server.mode=enforcing, this server connects to others with TLS")

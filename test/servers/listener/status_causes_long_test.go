@@ -187,6 +187,10 @@ var causes = []cause{
 	{findings.Certificate, findings.Warning, "a certificate expires tomorrow", "", func(o *outage) {
 		o.single(o.certificate(24 * time.Hour)...)
 	}},
+	{findings.BadCertificate, findings.Notice, "a certificate names another server", "", func(o *outage) {
+		pair := testcert.Authority(o.t).Server(o.t, "other")
+		o.single("tls.server.certPath="+pair.CertFile, "tls.server.keyPath="+pair.KeyFile)
+	}},
 	{findings.Certificate, findings.Notice, "a certificate expires next week", "", func(o *outage) {
 		o.single(o.certificate(7 * 24 * time.Hour)...)
 	}},

@@ -26,7 +26,8 @@ var besideKey = []string{
 	"restart", "power-loss", "crash-point", "cut", "one-way-cut", "lost-disk", "distant-link", "slow-disk",
 }
 
-// With the feature cluster-key, the servers have a cluster key, and the operator changes it during the faults.
+// With the feature cluster-key, the servers have a cluster key, and so a CA. The operator changes both during the
+// faults.
 var _ = register(feature{
 	name:      "cluster-key",
 	share:     0.1,
@@ -34,7 +35,12 @@ var _ = register(feature{
 	only:      besideKey,
 	prepare:   createKey,
 	configure: func(s *server, c *node.Config) { c.ClusterKey.File = s.w.keyFile(s.Host) },
-	operation: changeKey,
+	start:     func(w *world, _ *rand.Rand) { w.ca = w.awaitCA() },
+	operation: func(w *world, rng *rand.Rand) {
+		changeKey(w, rng)
+		replaceCA(w, rng)
+	},
+	check: func(w *world) { w.awaitTrust(w.ca) },
 })
 
 // keyFile returns the path of the key file of a host. Servers read these files from the real disk.

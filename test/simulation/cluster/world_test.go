@@ -27,6 +27,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 	"github.com/goddard-mq/goddard/internal/vsync"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 const (
@@ -67,6 +68,9 @@ type world struct {
 	headStart time.Duration // of the traffic, before operations and faults begin
 	restored  bool          // the cluster is from a backup, which determines its groups
 	keyDir    string        // on the real disk, with the files of the cluster key; "" if the cluster has none
+
+	ca *protocol.CAStatus // is what clients trust in a cluster with a key; only the operator and the last check use it
+
 	applications
 	returning *returningMember // of the feature broadcast
 	families  []*laneFamily

@@ -67,9 +67,9 @@ spec:
         {{- if gt (int .Values.replicas) 1 }}
         - name: GODDARD_JOIN
           valueFrom: {configMapKeyRef: {name: {{ include "goddard.fullname" . }}, key: join}}
-        {{- with and (not (.Values.mirror).nameServers) .Values.groupReplicas }}
+        {{- if not (.Values.mirror).nameServers }}
         - name: GODDARD_REPLICAS
-          value: {{ int . | quote }}
+          value: {{ int .Values.groupReplicas | quote }}
         {{- end }}
         {{- with .Values.rackField }}
         - name: GODDARD_RACK
