@@ -62,8 +62,8 @@ func TestCASurvivesDisastersAndStaysSecret(t *testing.T) {
 		goddard cluster export > export
 		goddard cluster ca -o json > ca
 		goddard cluster events -o json > events
-		goddard audit list -o json > audit
-		goddard debug bundle`)
+		goddard audit -o json > audit
+		goddard debug bundle --cpu-profile 0s`)
 	p.wantNoPrivateKey(filepath.Join(p.etc, "shown"))
 	for _, server := range p.servers {
 		server.kill()

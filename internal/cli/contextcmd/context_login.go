@@ -129,7 +129,7 @@ func (l *login) fetch(ctx context.Context, c *command.NamedCluster) (*protocol.C
 }
 
 func (l *login) fetchUser(ctx context.Context, a *admin.Conn, c *command.NamedCluster) error {
-	users, err := accessadmin.CopyUsers(ctx, a, admin.Target{Cluster: c.Cluster})
+	users, err := accessadmin.CopyUsers(ctx, a, admin.Target{Cluster: c.Cluster}, auth.Use{})
 	if errors.Is(err, protocol.ErrAccessOff) {
 		return nil
 	}
