@@ -9,10 +9,13 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/goddard-mq/goddard/internal/sleep"
 )
 
 var _ = register(feature{
@@ -42,7 +45,8 @@ func startSteadyMembers(w *world, _ *rand.Rand) {
 }
 
 func (m *steadyMember) run(ctx context.Context, w *world) {
-	c := w.newKafkaClient(ctx, m.group, w.process.Dial, kgo.ConsumerGroup(m.group), kgo.ConsumeTopics(kafkaTopic),
+	dial := func(_ context.Context, addr string) (net.Conn, error) { return w.dialAnyKafka(ctx, addr) }
+	c := w.newKafkaClient(ctx, m.group, dial, kgo.ConsumerGroup(m.group), kgo.ConsumeTopics(kafkaTopic),
 		kgo.OnPartitionsAssigned(func(context.Context, *kgo.Client, map[string][]int32) {
 			if m.assigned.Swap(true) && ctx.Err() == nil {
 				w.failf("the member of %s has joined again", m.group)
@@ -61,6 +65,21 @@ func (m *steadyMember) run(ctx context.Context, w *world) {
 					m.got[found] = true
 				}
 			})
+		}
+	}
+}
+
+// dialAnyKafka connects to an endpoint, or else to any other one, and waits until one runs. After two refused connections in
+// a row, franz-go gives up its partitions by itself. Java's client and librdkafka keep trying.
+func (w *world) dialAnyKafka(ctx context.Context, preferred string) (net.Conn, error) {
+	for {
+		for _, addr := range append([]string{preferred}, withPort(w.servers(), kafkaPort)...) {
+			if conn, err := w.process.Dial(ctx, addr); err == nil {
+				return conn, nil
+			}
+		}
+		if !sleep.For(ctx, time.Second) {
+			return nil, ctx.Err()
 		}
 	}
 }
