@@ -39,6 +39,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/handler/clients"
 	"github.com/goddard-mq/goddard/internal/broker/produce"
 	"github.com/goddard-mq/goddard/internal/broker/produce/dedup"
+	"github.com/goddard-mq/goddard/internal/broker/produce/producers"
 	"github.com/goddard-mq/goddard/internal/broker/replica/cutover"
 	"github.com/goddard-mq/goddard/internal/broker/replica/datasettings"
 	"github.com/goddard-mq/goddard/internal/broker/replica/isolation"
@@ -148,6 +149,7 @@ type Broker struct {
 
 	sender      *produce.Sender
 	windows     *dedup.Windows
+	producers   *producers.Table
 	levels      *brokerconfig.DelayLevels
 	expressions *filter.Cache
 	stats       *stats.Set
@@ -236,6 +238,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.openUpgrade,
 		b.addComparisons,
 		b.openAgreements,
+		b.createProducers,
 		b.openSubgroups,
 		b.openCanary,
 		b.createPermits,

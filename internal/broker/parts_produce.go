@@ -6,12 +6,17 @@
 package broker
 
 import (
+	"context"
+	"path/filepath"
+
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/broker/deferred/delay"
 	"github.com/goddard-mq/goddard/internal/broker/produce"
 	"github.com/goddard-mq/goddard/internal/broker/produce/dedup"
+	"github.com/goddard-mq/goddard/internal/broker/produce/producers"
+	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -22,6 +27,37 @@ func (b *Broker) newWindows(clock store.Clock) *dedup.Windows {
 		Logger: b.log, Store: b.store, Topics: b.topics, Now: clock.Now, IsMaster: b.role.IsMaster, Pending: b.transactions.IsPending,
 		Limit: func() int { return b.shares.Load().Send.DedupIDs },
 	})
+}
+
+// createProducers adds the table of idempotent producers to the state.
+func (b *Broker) createProducers(_ context.Context, d *Deps) error {
+	const file = "producers.json"
+	t := producers.New(producers.Deps{
+		Logger:   b.log,
+		FS:       d.FS,
+		Path:     filepath.Join(b.cfg.Load().Store.Root, "config", file),
+		Log:      b.store,
+		Recorder: b.state,
+		Clock:    d.Clock,
+	})
+	b.producers = t
+	b.state.Add(state.Component{
+		Name:     "idempotent producers",
+		Kind:     "producers",
+		Page:     t.Page,
+		Restore:  t.Restore,
+		Files:    []string{file},
+		Derived:  true,
+		Open:     t.Open,
+		Replayed: t.Add,
+		Flush:    t.Flush,
+		Close:    t.Flush,
+		Cut:      t.Cut,
+		Lead:     t.Lead,
+		Arrived:  t.Arrived,
+		Cleaned:  t.Cleaned,
+	})
+	return nil
 }
 
 func (b *Broker) newSender() *produce.Sender {
@@ -41,6 +77,7 @@ func (b *Broker) newSender() *produce.Sender {
 		Stats:        b.stats,
 		DeadLetter:   b.metrics.DeadLetters.Inc,
 		Windows:      b.windows,
+		Producers:    b.producers,
 		TopicRefusal: b.holds.Refusal,
 		MaySee:       func(user, topic string, h *protocol.LogHold) bool { return senderMaySee(b.gate.Guard, user, topic, h) },
 	})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -27,6 +28,8 @@ type Request struct {
 	//
 	// Set MayWait only if the calling goroutine serves a single connection, so that the wait delays no other clients.
 	MayWait bool
+	// Sequenced is true for a sequenced batch. MayOvertake is then true if it has sequence.FieldMayOvertake.
+	Sequenced, MayOvertake bool
 }
 
 // abandoned reports whether the client has closed its connection while it was still waiting for the response. The check
@@ -52,7 +55,8 @@ type Result struct {
 // must then call p.Finish to get the result of the send.
 //
 // In the following cases, the message is not appended, and w is never called:
-//   - refused is not nil. It is an error response for the client, for example because the topic does not exist.
+//   - refused is not nil. It is an error response for the client, for example because the topic does not exist, or the
+//     answer to a sequenced batch that is stored already.
 //   - err is ErrWouldBlock. The caller must repeat the request without req.Inline.
 //   - err is any other error. The broker cannot accept messages now.
 func (h *Sender) Start(req *Request, p *Pending, w store.Waiter) (refused *Result, err error) {
@@ -69,6 +73,9 @@ func (h *Sender) Start(req *Request, p *Pending, w store.Waiter) (refused *Resul
 	defer s.done()
 	if err := h.prepare(s); err != nil {
 		return s.refuse(err), nil
+	}
+	if req.Sequenced {
+		return h.appendSequenced(s, p, w)
 	}
 	return h.appendPrepared(s, p, w)
 }
@@ -135,7 +142,7 @@ func (h *Sender) build(s *sending, t *topic.Config) error {
 		Topic:          t.TopicName,
 		QueueID:        s.queueID,
 		Flag:           s.req.Flag,
-		SysFlag:        s.req.SysFlag,
+		SysFlag:        s.req.SysFlag &^ message.FlagSequenced,
 		BornTimestamp:  s.req.BornTimestamp,
 		BornHost:       s.req.Addr,
 		StoreHost:      h.d.StoreHost,

@@ -14,6 +14,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/deferred/timer"
 	"github.com/goddard-mq/goddard/internal/broker/deferred/transaction"
 	"github.com/goddard-mq/goddard/internal/broker/produce/dedup"
+	"github.com/goddard-mq/goddard/internal/broker/produce/producers"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/stats"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
@@ -85,6 +86,7 @@ type Deps struct {
 	Timers       *timer.Scheduler
 	Transactions *transaction.Manager
 	Windows      *dedup.Windows
+	Producers    *producers.Table
 	StoreHost    netip.AddrPort // the address that clients are told; it is also part of message ids
 	Stats        *stats.Set
 	DeadLetter   func() // called for each message that goes to a dead-letter topic

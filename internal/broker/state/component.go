@@ -13,6 +13,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/deferred/relocate"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // Component describes one part of a broker's state, such as the topics or the timed messages. Another package owns the
@@ -91,6 +92,9 @@ type Component struct {
 	SavedAtOnce bool
 	// Open is called once, after the store is open and before the first Apply. An error stops the start.
 	Open func() error
+	// Replayed is called after Open for the readable messages among the records that a start applies again. A component
+	// that derives its data from Arrived gets what its Files may lack. It must not keep r.
+	Replayed func(r *message.Record)
 	// Flush blocks until all changes so far are on disk. It is called in every role, and calls may overlap. It may be
 	// nil if each change is saved at once, also at a slave.
 	//
@@ -253,6 +257,16 @@ func (s *State) Pending() map[string]int64 {
 		}
 	}
 	return counts
+}
+
+// replay applies the committed records that the files may lack.
+func (s *State) replay() error {
+	wanting := slices.DeleteFunc(slices.Clone(s.components()), func(c *Component) bool { return c.Replayed == nil })
+	return s.applier.Replay(s.saved, func(r *message.Record) {
+		for _, c := range wanting {
+			c.Replayed(r)
+		}
+	})
 }
 
 // apply applies a change of the master.

@@ -129,7 +129,7 @@ func (s *State) Open(st *store.Store) error {
 		s.applier.Continue(min(s.saved, st.LogEnd()))
 	}
 	if s.saved >= 0 {
-		if err := inOrder(s.loadSnapshot, func() error { return s.applier.Replay(s.saved) }); err != nil {
+		if err := inOrder(s.loadSnapshot, s.replay); err != nil {
 			return err
 		}
 	}

@@ -45,6 +45,13 @@ func borrow(n int) *block {
 	return &block{mem: make([]byte, size), class: class}
 }
 
+// Borrow returns an empty buffer with a capacity of at least n bytes from the pools of the connections. Its memory must
+// not be used after the call of release. The caller counts the capacity in the memory budget.
+func Borrow(n int) (buffer []byte, release func()) {
+	b := borrow(n)
+	return b.mem[:0], b.release
+}
+
 // release returns the block to its pool. The memory must no longer be used.
 func (b *block) release() {
 	if b != nil && b.class >= 0 {

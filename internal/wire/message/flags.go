@@ -16,6 +16,7 @@ const (
 	FlagNeedUnwrap      int32 = 0x40 // consumers must unpack the inner batch
 	FlagInnerBatch      int32 = 0x80 // the body is a batch, stored as one record
 	CompressionMask     int32 = 0x700
+	FlagSequenced       int32 = 1 << 30 // see package sequence; RocketMQ does not use this bit
 )
 
 // Compression formats in CompressionMask. Clients before 4.9.4 use 0, which also means zlib.

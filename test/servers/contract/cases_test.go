@@ -409,6 +409,12 @@ var cases = []tableCase{{
 	change: beginDeployment, kept: shows("0", nextOfOldMember),
 	except: map[trait]string{promotes: otherClients, restores: otherClients, deletes: clientStays},
 }, {
+	table:  "idempotent producers",
+	change: shows("false", repeatsBatch), kept: shows("true", repeatsBatch), gone: shows("false", repeatsBatch),
+}, {
+	table: "idempotent producers", old: true,
+	change: shows("false", repeatsBatch), kept: shows("true", repeatsBatch), gone: shows("false", repeatsBatch),
+}, {
 	table: "deduplication windows", unlisted: "they are read from the log, and need no callback", attributes: "+dedup.window=1h",
 	change: shows("false", sendsDuplicate), kept: shows("true", sendsDuplicate), gone: shows("false", sendsDuplicate),
 }}

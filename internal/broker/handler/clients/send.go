@@ -25,8 +25,10 @@ import (
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/multisend"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/sequence"
 )
 
 // SendHandler serves sends of new messages.
@@ -74,7 +76,8 @@ func (h *SendHandler) serve(x *remoting.Exchange, inline bool) (*remoting.Comman
 	return sendResponse(refused), nil
 }
 
-// checkNumbers refuses a batch whose sender has chosen the queue by numbers that the topic does not have.
+// checkNumbers refuses a batch whose sender has chosen the queue by numbers that the topic does not have. Only a batch
+// with such numbers can be sequenced, so a client that passes on a received message never repeats its sequence.
 func (h *SendHandler) checkNumbers(x *remoting.Exchange, req *produce.Request) error {
 	if !req.Batch {
 		return nil
@@ -86,6 +89,8 @@ func (h *SendHandler) checkNumbers(x *remoting.Exchange, req *produce.Request) e
 	if t := h.Topics.GetBytes(req.Topic); t == nil || !numbering.Agree(t.Attributes, string(used)) {
 		return protocol.Errorf(protocol.TopicNotExist, "topic %.255s: %v", req.Topic, protocol.ErrNumbersChanged)
 	}
+	req.Sequenced = req.SysFlag&message.FlagSequenced != 0
+	_, req.MayOvertake = x.Request.Fields.Get(sequence.FieldMayOvertake)
 	return nil
 }
 

@@ -201,15 +201,18 @@ func (a *Applier) Finish() error {
 	a.mu.Unlock()
 	last := a.applyQueue(true)
 	a.from.Store(max(a.from.Load(), last+1))
-	err := a.replay(released, math.MaxInt64)
+	err := a.replay(released, math.MaxInt64, nil)
 	a.from.Store(0)
 	return err
 }
 
-// Replay applies the records from a physical offset on that are in the log at the start, and committed.
-func (a *Applier) Replay(from int64) error { return a.replay(from, a.log.Released()) }
+// Replay applies the records from a physical offset on that are in the log at the start, and committed. It passes
+// the messages between them to other, which may be nil.
+func (a *Applier) Replay(from int64, other func(*message.Record)) error {
+	return a.replay(from, a.log.Released(), other)
+}
 
-func (a *Applier) replay(from, to int64) error {
+func (a *Applier) replay(from, to int64, other func(*message.Record)) error {
 	a.applying.Lock()
 	defer a.applying.Unlock()
 	err := a.log.EachRecord(from, func(r *message.Record) bool {
@@ -218,6 +221,8 @@ func (a *Applier) replay(from, to int64) error {
 		}
 		if store.IsState(r) {
 			a.applyOne(r.Body, r.PhysicalOffset)
+		} else if other != nil {
+			other(r)
 		}
 		return true
 	})

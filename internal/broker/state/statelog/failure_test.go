@@ -31,7 +31,7 @@ func TestAppliedStopsAtFailure(t *testing.T) {
 		applied = append(applied, string(change))
 		return nil
 	}, func(f *Failure) { reported = f })
-	if err := a.Replay(0); err != nil {
+	if err := a.Replay(0, nil); err != nil {
 		t.Fatal(err)
 	}
 	if f := a.Failure(); f == nil || f != reported || f.PhysicalOffset != 10 || a.Applied() != 10 || !slices.Equal(applied, []string{"good", "later"}) {

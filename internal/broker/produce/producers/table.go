@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package producers
+
+import (
+	"cmp"
+	"encoding/binary"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/vsync"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+	"github.com/goddard-mq/goddard/internal/wire/sequence"
+)
+
+const (
+	// Lifetime is how long the table keeps a producer after its last message. It is Kafka's producer.id.expiration.ms.
+	Lifetime = 24 * time.Hour
+	// MaxEntries limits the pairs of a producer and a queue. Beyond it, the tenth that has been idle longest is forgotten.
+	MaxEntries = 50_000
+	// maxRuns limits the runs of an entry. A producer has at most five unacknowledged batches for a queue.
+	maxRuns = 8
+	// maxRunLength keeps a run much shorter than the circle of the numbers.
+	maxRunLength = 1 << 26
+)
+
+// Log is the part of *store.Store that a Table uses.
+type Log interface {
+	LogEnd() int64
+	Released() int64
+	Outcome(physicalOffset int64) (store.Status, error)
+	Read(dst []byte, r *store.ReadRequest) ([]byte, store.ReadResult)
+}
+
+// Recorder is the part of *state.State that makes the next start read the end of the log again.
+type Recorder interface {
+	Replayed() bool
+	StartRecording() error
+}
+
+// Deps holds the dependencies of a Table. Only Clock may be nil.
+type Deps struct {
+	Logger   *slog.Logger
+	FS       vfs.FS
+	Path     string
+	Log      Log
+	Recorder Recorder
+	Clock    store.Clock
+}
+
+// Table holds the newest numbers of each producer in each queue. Its methods may be called concurrently.
+type Table struct {
+	d      Deps
+	saving vsync.Mutex // is held while the file is written
+
+	mu      vsync.Mutex
+	entries map[key]*entry // is nil before Open
+	recent  *entry         // has got the last message, or is nil; it saves the lookups for the rest of a batch
+	changed bool           // is true if the file lacks a change
+	crowded faultlog.Fault
+	// appending has the producers and queues for which a master waits for the result of an append.
+	appending map[key]bool
+	// unsettled is the physical offset below which the log may have sequenced messages that are not readable yet.
+	unsettled int64
+}
+
+type key struct {
+	Topic    string `json:"topic"`
+	QueueID  int32  `json:"queueId"`
+	Producer int64  `json:"producer"`
+}
+
+// entry is what a queue has stored of one producer.
+type entry struct {
+	key
+	Epoch  int16 `json:"epoch"`
+	Stored int64 `json:"stored"` // is the store time of the newest message, in Unix milliseconds
+	Runs   []run `json:"runs"`   // has the newest run last, and is never empty
+}
+
+// run is a series of messages whose numbers and queue offsets both follow each other.
+type run struct {
+	Number int32 `json:"number"` // is that of the first message
+	Offset int64 `json:"offset"` // is the queue offset of the first message
+	Count  int32 `json:"count"`
+	Last   int64 `json:"last"` // is the physical offset of the last message
+}
+
+func (r *run) next() int32 { return sequence.Add(r.Number, r.Count) }
+
+func (e *entry) newest() *run { return &e.Runs[len(e.Runs)-1] }
+
+// New returns a table that ignores all messages until Open is called.
+func New(d Deps) *Table { return &Table{d: d, appending: map[key]bool{}} }
+
+// Arrived adds a message that has become readable. For a message that is not sequenced, it only tests one bit.
+func (t *Table) Arrived(a store.Arrival) {
+	if len(a.Record) < message.PosSysFlag+4 || int32(binary.BigEndian.Uint32(a.Record[message.PosSysFlag:]))&message.FlagSequenced == 0 {
+		return
+	}
+	var r message.Record
+	if _, err := message.DecodeRecord(a.Record, &r, false); err == nil {
+		t.Add(&r)
+	}
+}
+
+// Add adds a readable message if it is sequenced. It ignores one that the table has already.
+func (t *Table) Add(r *message.Record) {
+	if r.SysFlag&message.FlagSequenced == 0 {
+		return
+	}
+	id, ok := sequence.Of(r.Properties)
+	if !ok {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	e := t.recent
+	if e == nil || e.Producer != id.Producer || e.QueueID != r.QueueID || e.Topic != string(r.Topic) {
+		k := key{string(r.Topic), r.QueueID, id.Producer}
+		if e = t.entries[k]; e == nil {
+			t.beginLocked(k, id, r)
+			return
+		}
+		t.recent = e
+	}
+	newest := e.newest()
+	switch {
+	case r.PhysicalOffset <= newest.Last:
+		return
+	case id.Epoch != e.Epoch:
+		e.Epoch, e.Runs = id.Epoch, []run{runOf(id, r)}
+	case id.Number == newest.next() && r.QueueOffset == newest.Offset+int64(newest.Count) && newest.Count < maxRunLength:
+		newest.Count++
+		newest.Last = r.PhysicalOffset
+	default:
+		e.Runs = append(slices.Delete(e.Runs, 0, max(len(e.Runs)-maxRuns+1, 0)), runOf(id, r))
+	}
+	e.Stored, t.changed = r.StoreTimestamp, true
+}
+
+func runOf(id sequence.ID, r *message.Record) run {
+	return run{Number: id.Number, Offset: r.QueueOffset, Count: 1, Last: r.PhysicalOffset}
+}
+
+// beginLocked adds the first message of a producer in a queue.
+func (t *Table) beginLocked(k key, id sequence.ID, r *message.Record) {
+	// The broker's copies of a message, such as retries and dead letters, keep its flag.
+	isCopy := strings.HasPrefix(k.Topic, "%") || protocol.IsSystemTopic(k.Topic)
+	if t.entries == nil || isCopy {
+		return
+	}
+	t.entries[k] = &entry{key: k, Epoch: id.Epoch, Stored: r.StoreTimestamp, Runs: []run{runOf(id, r)}}
+	t.changed = true
+	t.limitLocked()
+}
+
+// limitLocked forgets the oldest entries if there are more than MaxEntries.
+func (t *Table) limitLocked() {
+	if len(t.entries) <= MaxEntries {
+		return
+	}
+	all := slices.SortedFunc(maps.Values(t.entries), byAge)
+	kept := all[len(all)-MaxEntries*9/10]
+	t.forgetLocked(func(e *entry) bool { return byAge(e, kept) < 0 })
+	t.crowded.Failed(t.d.Logger, slog.LevelWarn, "idle idempotent producers are forgotten early, because there are too many: "+
+		"let applications keep their producers", "limit", MaxEntries, "idle_since", time.UnixMilli(kept.Stored))
+}
+
+// byAge orders entries by their newest messages. No two entries are equal.
+func byAge(a, b *entry) int { return cmp.Compare(a.newest().Last, b.newest().Last) }
+
+// forgetLocked removes the entries for which gone returns true.
+func (t *Table) forgetLocked(gone func(*entry) bool) {
+	before := len(t.entries)
+	maps.DeleteFunc(t.entries, func(_ key, e *entry) bool { return gone(e) })
+	t.recent = nil
+	t.changed = t.changed || len(t.entries) < before
+}
+
+// Cut forgets the runs that reach a physical offset, because other messages will follow there. It does not fail.
+func (t *Table) Cut(end int64) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.forgetLocked(func(e *entry) bool {
+		t.changed = t.changed || e.newest().Last >= end
+		e.Runs = slices.DeleteFunc(e.Runs, func(r run) bool { return r.Last >= end })
+		return len(e.Runs) == 0
+	})
+	return nil
+}
+
+// Lead prepares the table of a new master. It does not fail.
+func (t *Table) Lead() error {
+	end := t.d.Log.LogEnd()
+	t.mu.Lock()
+	t.unsettled = end
+	t.mu.Unlock()
+	return t.Cut(end)
+}
