@@ -34,6 +34,8 @@ const (
 	idleTimeout  = 10 * time.Minute
 	// transferTimeout limits the time to receive the rest of a request, and to send a response.
 	transferTimeout = time.Minute
+	// frameStart is the size of the length of a request together with its key.
+	frameStart = 6
 )
 
 // conn is the connection of a client. One goroutine uses it, except for socket and opened.
@@ -53,12 +55,18 @@ type conn struct {
 	authenticated bool
 	software      string
 
+	// next gets an element when the next request begins or the client has gone, which also calls gone. See awaitNext.
+	next chan error
+	gone context.CancelFunc
+
 	// The handler of the request in progress sets these fields.
-	silent bool  // the request gets no response
-	fault  error // closes the connection after the response
+	silent  bool   // the request gets no response
+	fault   error  // closes the connection after the response
+	release func() // returns the memory to which the response points, or is nil
 
 	producers producers
-	waits     map[string]*wait // by broker group
+	waits     map[string]*wait         // by broker group
+	searches  map[question]*timeSearch // have run out of time
 }
 
 // refusal is a reason to close a connection that an operator should see. Other errors come from the network.
@@ -125,24 +133,13 @@ func (c *conn) serveAll() error {
 	c.reader = bufio.NewReader(c.stream)
 	ctx, cancel := context.WithCancel(c.server.leaving)
 	defer cancel()
-	// While a request is served, another goroutine waits for the next one. It notices when the client has gone.
-	next := make(chan error, 1)
-	awaitNext := func() {
-		_ = c.socket.SetReadDeadline(time.Time{})
-		go func() {
-			_, err := c.reader.Peek(1)
-			next <- err
-			if err != nil {
-				cancel()
-			}
-		}()
-	}
-	awaitNext()
+	c.next, c.gone = make(chan error, 1), cancel
+	c.awaitNext()
 	idle := time.NewTimer(loginTimeout)
 	defer idle.Stop()
 	for {
 		select {
-		case err := <-next:
+		case err := <-c.next:
 			if err != nil || c.server.leaving.Err() != nil {
 				return err
 			}
@@ -151,12 +148,7 @@ func (c *conn) serveAll() error {
 		case <-c.server.leaving.Done():
 			return nil
 		}
-		frame, err := c.readFrame(ctx)
-		if err != nil {
-			return err
-		}
-		awaitNext()
-		if err := c.serve(ctx, frame); err != nil {
+		if err := c.serveNext(ctx); err != nil {
 			return err
 		}
 		c.memory.Release()
@@ -166,34 +158,72 @@ func (c *conn) serveAll() error {
 	}
 }
 
-// readFrame reserves the memory for a request, and reads it without its length.
-func (c *conn) readFrame(ctx context.Context) ([]byte, error) {
-	_ = c.socket.SetReadDeadline(time.Now().Add(transferTimeout))
-	start, err := c.reader.Peek(6)
-	if err != nil {
-		return nil, err
+// awaitNext waits for the next request on another goroutine, which notices when the client has gone. c.reader must not
+// be used until c.next has the result.
+func (c *conn) awaitNext() {
+	if c.reader.Buffered() > 0 {
+		c.next <- nil
+		return
 	}
-	size, key := int(binary.BigEndian.Uint32(start)), kmsg.Key(binary.BigEndian.Uint16(start[4:]))
-	limit, memory := maxRequestBytes, size*decodedPerByte
-	switch {
-	case !c.authenticated && c.newCall("").IsAnonymous():
-		limit = maxLoginBytes
-	case key == kmsg.Produce:
-		limit, memory = maxProduceBytes, size
-	}
-	if size > limit || size < 0 {
-		return nil, refusef("the request has %d bytes, and at most %d are allowed: check that the client speaks Kafka's protocol, "+
-			"that it logs in if access control is on, and its max.request.size", size, limit)
-	}
-	if err := c.reserve(ctx, memory); err != nil {
-		return nil, refusal{err}
-	}
+	_ = c.socket.SetReadDeadline(time.Time{})
+	go func() {
+		_, err := c.reader.Peek(1)
+		c.next <- err
+		if err != nil {
+			c.gone()
+		}
+	}()
+}
+
+// receive calls read, which reads a part of a request that has begun.
+func (c *conn) receive(read func()) {
 	_ = c.socket.SetReadDeadline(time.Now().Add(transferTimeout))
 	c.metered.Await()
 	defer c.metered.EndAwait()
+	read()
+}
+
+// peekFrame returns the size of the next request without its length, and its key.
+func (c *conn) peekFrame() (size int, key kmsg.Key, err error) {
+	var start []byte
+	c.receive(func() { start, err = c.reader.Peek(frameStart) })
+	if err != nil {
+		return 0, 0, err
+	}
+	size, key = int(binary.BigEndian.Uint32(start)), kmsg.Key(binary.BigEndian.Uint16(start[4:]))
+	limit := maxRequestBytes
+	switch {
+	case !c.authenticated && c.newCall("").IsAnonymous():
+		limit = maxLoginBytes
+	case key == kmsg.Produce && !c.awaitsKeys:
+		limit = maxProduceBytes
+	}
+	if size > limit || size < 0 {
+		return 0, 0, refusef("the request has %d bytes, and at most %d are allowed: check that the client speaks Kafka's protocol, "+
+			"that it logs in if access control is on, and its max.request.size", size, limit)
+	}
+	return size, key, nil
+}
+
+// serveNext reads and answers the request that has begun to arrive.
+func (c *conn) serveNext(ctx context.Context) error {
+	size, key, err := c.peekFrame()
+	if err != nil {
+		return err
+	}
+	if key == kmsg.Produce && !c.awaitsKeys {
+		return c.produce(size)
+	}
+	if err := c.reserve(ctx, size*decodedPerByte); err != nil {
+		return refusal{err}
+	}
 	frame := make([]byte, 4+size)
-	_, err = io.ReadFull(c.reader, frame)
-	return frame[4:], err
+	c.receive(func() { _, err = io.ReadFull(c.reader, frame) })
+	if err != nil {
+		return err
+	}
+	c.awaitNext()
+	return c.serve(ctx, frame[4:])
 }
 
 // reserve adds n bytes to the memory of the request. It waits for them while memory is short.
@@ -211,39 +241,54 @@ func (c *conn) newCall(request string) *backend.Call {
 	return &backend.Call{Endpoint: c.server.endpoint, Request: request, Software: c.software, Addr: c.addr, Login: c.login, Conn: c.metered}
 }
 
+var errNewerClient = errors.New("the client asks for the versions with a request that is too new")
+
+// begin checks the header of a request, and returns its call and its kind.
+func (c *conn) begin(h head) (*backend.Call, *request, error) {
+	s := c.server
+	i := slices.IndexFunc(s.requests, func(r request) bool { return r.key == h.key })
+	if i < 0 {
+		return nil, nil, refusef("the request %s (%d) is not supported: see the manual's page about Kafka's tools", kmsg.NameForKey(h.key), h.key)
+	}
+	kind := &s.requests[i]
+	switch {
+	case h.key == kmsg.ApiVersions.Int16() && h.version > kind.highest:
+		return nil, nil, errNewerClient
+	case h.version < kind.lowest || h.version > kind.highest:
+		return nil, nil, refusef("version %d of %s is not supported: use a client that has one from %d to %d",
+			h.version, kind.name, kind.lowest, kind.highest)
+	}
+	call := c.newCall(kind.name)
+	call.ClientID = h.client
+	if !isLogin(h.key) {
+		if err := c.admit(call, h.key); err != nil {
+			return nil, nil, refusal{err}
+		}
+	}
+	s.metrics.requests.WithLabelValues(kind.name[len(namePrefix):]).Inc()
+	return call, kind, nil
+}
+
 // serve answers one request. An error closes the connection, which is the only way to refuse a request as a whole.
 func (c *conn) serve(ctx context.Context, frame []byte) error {
 	if c.awaitsKeys {
 		return c.serveKeys(frame)
 	}
-	s := c.server
 	head, body, err := readHead(frame)
 	if err != nil {
 		return refusal{err}
 	}
-	i := slices.IndexFunc(s.requests, func(r request) bool { return r.key == head.key })
-	switch {
-	case i < 0:
-		return refusef("the request %s (%d) is not supported: see the manual's page about Kafka's tools", kmsg.NameForKey(head.key), head.key)
-	case head.key == kmsg.ApiVersions.Int16() && head.version > s.requests[i].highest:
+	call, kind, err := c.begin(head)
+	if errors.Is(err, errNewerClient) {
 		return c.respond(head.id, c.lowerVersion())
-	case head.version < s.requests[i].lowest || head.version > s.requests[i].highest:
-		r := s.requests[i]
-		return refusef("version %d of %s is not supported: use a client that has one from %d to %d", head.version, r.name, r.lowest, r.highest)
 	}
-	kind := s.requests[i]
-	call := c.newCall(kind.name)
-	call.ClientID = head.client
-	if !isLogin(head.key) {
-		if err := c.admit(call, head.key); err != nil {
-			return refusal{err}
-		}
+	if err != nil {
+		return err
 	}
 	req, err := readRequest(kind.empty(), head, body)
 	if err != nil {
 		return refusef("%s: %w", kind.name, err)
 	}
-	s.metrics.requests.WithLabelValues(kind.name[len(namePrefix):]).Inc()
 	if call.User != "" {
 		ctx = admin.OnBehalfOf(ctx, call.User)
 	}
@@ -280,8 +325,14 @@ func (c *conn) admit(call *backend.Call, key int16) error {
 }
 
 func (c *conn) respond(id int32, resp kmsg.Response) error {
-	frame := appendResponse(make([]byte, 0, sizeHint(resp)), id, resp)
-	c.memory.Set(len(frame))
+	frame, release := remoting.Borrow(sizeHint(resp))
+	defer release()
+	frame = appendResponse(frame, id, resp)
+	if c.release != nil {
+		c.release()
+		c.release = nil
+	}
+	c.memory.Set(cap(frame))
 	_ = c.socket.SetWriteDeadline(time.Now().Add(transferTimeout))
 	_, err := c.stream.Write(frame)
 	return err

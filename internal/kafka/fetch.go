@@ -20,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/kafka/records"
 	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/multiread"
 )
@@ -27,6 +28,9 @@ import (
 // fruitlessPause is the time that a fetch rests if it is woken again and again without getting a record. That happens
 // while a broker is short of memory, holds too many requests, or holds back a read.
 const fruitlessPause = 50 * time.Millisecond
+
+// growthChecks is how often a fetch with too few records reads them again during its wait.
+const growthChecks = 8
 
 type (
 	fetched     = *kmsg.FetchResponseTopicPartition
@@ -45,12 +49,13 @@ type fetching struct {
 	passes   map[string]*quota.Pass
 	// throttled is the shortest wait that a quota imposes on a topic of the request, or 0.
 	throttled time.Duration
+	output    []byte // is the free memory for the converted records
 }
 
-// fetch answers as soon as any partition has a record, whatever fetch.min.bytes says. It creates no fetch session, so
+// fetch answers when the partitions have fetch.min.bytes of records, as they are stored. It creates no fetch session, so
 // clients name all their partitions in each request.
 func (c *conn) fetch(ctx context.Context, call *backend.Call, req *kmsg.FetchRequest, resp *kmsg.FetchResponse) {
-	if req.SessionID != 0 {
+	if req.SessionID != 0 && req.SessionEpoch > 0 { // Other epochs begin or end a session.
 		resp.ErrorCode = kerr.FetchSessionIDNotFound.Code
 		return
 	}
@@ -60,6 +65,7 @@ func (c *conn) fetch(ctx context.Context, call *backend.Call, req *kmsg.FetchReq
 	for i := range req.Topics {
 		resp.Topics[i] = f.addTopic(ctx, &req.Topics[i])
 	}
+	growthPause := max(time.Until(f.until)/growthChecks, time.Millisecond)
 	if f.throttled > 0 {
 		f.until = time.Now().Add(min(time.Until(f.until), f.throttled))
 	}
@@ -68,14 +74,21 @@ func (c *conn) fetch(ctx context.Context, call *backend.Call, req *kmsg.FetchReq
 	for round := 0; ; round++ {
 		limit := 0 // Without memory, the response has only the bounds of the partitions.
 		if memory.Reserve(ctx, 0, f.until) == nil {
-			limit = min(memory.Limit(), f.limit)
+			limit = min(memory.Limit(), f.limit, maxReadBytes)
 		}
-		if size, hasNews := f.read(limit); hasNews {
+		size, hasNews := f.read(limit)
+		isOver := f.failed || !time.Now().Before(f.until) || ctx.Err() != nil
+		if hasNews && (isOver || !f.mayGrowTo(int(req.MinBytes))) {
 			memory.Received(size)
+			f.borrowOutput(size)
 			break
 		}
 		memory.Release()
-		if f.failed || !time.Now().Before(f.until) || round > 1 && !sleep.For(ctx, fruitlessPause) || !f.await(ctx) {
+		if hasNews {
+			sleep.For(ctx, min(time.Until(f.until), growthPause))
+			continue
+		}
+		if isOver || round > 1 && !sleep.For(ctx, fruitlessPause) || !f.await(ctx) {
 			break
 		}
 	}
@@ -140,6 +153,30 @@ func (f *fetching) read(limit int) (size int, hasNews bool) {
 		}
 	}
 	return size, hasNews
+}
+
+// mayGrowTo reports whether the records that were read have less than minBytes, and only new messages can add to them.
+func (f *fetching) mayGrowTo(minBytes int) bool {
+	size := 0
+	for _, s := range f.sources {
+		if s.err != nil {
+			return false
+		}
+		for _, r := range s.results {
+			if r.Status != multiread.OK || r.Next < r.Max {
+				return false
+			}
+			size += len(r.Records)
+		}
+	}
+	return size > 0 && size < minBytes
+}
+
+// borrowOutput gets the memory for converting some bytes of messages. They are smaller as records, unless they are compressed.
+func (f *fetching) borrowOutput(size int) {
+	c := f.conn
+	f.output, c.release = remoting.Borrow(size)
+	c.memory.Set(c.memory.Used() + cap(f.output))
 }
 
 // wait is a request that a master answers when one of some queues has a message. It cannot be canceled. So the next fetch
@@ -227,11 +264,10 @@ func (f *fetching) answer(ctx context.Context, s *fetchSource) {
 // large after decompression. The consumer asks for them again.
 func (f *fetching) convert(ctx context.Context, q *multiread.Queue, r *multiread.Result) ([]byte, error) {
 	var (
-		w      records.Writer
 		m      message.Record
 		record records.Record
 	)
-	w.Grow(len(r.Records))
+	w := records.NewWriter(f.output)
 	next, count := r.Next, 0
 	for rest := r.Records; len(rest) > 0; count++ {
 		size, err := message.DecodeRecord(rest, &m, false)
@@ -257,7 +293,9 @@ func (f *fetching) convert(ctx context.Context, q *multiread.Queue, r *multiread
 	if pass := f.passes[q.Topic]; pass != nil && pass.LimitsReads() {
 		pass.Delivered(w.Len(), time.Now())
 	}
-	return w.Finish(next), nil
+	batches := w.Finish(next)
+	f.output = batches[len(batches):]
+	return batches, nil
 }
 
 var errFull = errors.New("the response is full")

@@ -6,7 +6,6 @@ package kafka
 import (
 	"encoding/binary"
 	"errors"
-	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,10 +15,11 @@ import (
 
 // These are the limits of one request.
 const (
-	maxLoginBytes   = 16 << 10 // of a client that access control does not know yet
-	maxProduceBytes = 16 << 20
-	maxRequestBytes = 2 << 20 // of all other requests
+	maxLoginBytes   = 16 << 10  // of a client that access control does not know yet
+	maxProduceBytes = 100 << 20 // is Kafka's socket.request.max.bytes
+	maxRequestBytes = 2 << 20   // of all other requests
 	maxPartitions   = multiread.MaxQueues
+	maxClientID     = 255 // A longer id is cut.
 	// decodedPerByte is the memory that is reserved for each byte of a request without records. Decoded lists are much
 	// larger than their encoding.
 	decodedPerByte = 16
@@ -39,8 +39,7 @@ func readHead(frame []byte) (h head, rest []byte, err error) {
 	r := kbin.Reader{Src: frame}
 	h = head{key: r.Int16(), version: r.Int16(), id: r.Int32()}
 	if client := r.NullableString(); client != nil {
-		const most = 255
-		h.client = (*client)[:min(len(*client), most)]
+		h.client = (*client)[:min(len(*client), maxClientID)]
 	}
 	if !r.Ok() {
 		return head{}, nil, errMalformed
@@ -55,36 +54,10 @@ func readRequest(req kmsg.Request, h head, rest []byte) (kmsg.Request, error) {
 	if req.IsFlexible() {
 		kmsg.SkipTags(&r)
 	}
-	if h.key == kmsg.Produce.Int16() {
-		if n := countProduced(r, h.version); n > maxPartitions {
-			return nil, fmt.Errorf("the request has more than %d topics and partitions", maxPartitions)
-		}
-	}
 	if !r.Ok() || req.ReadFrom(r.Src) != nil {
 		return nil, errMalformed
 	}
 	return req, nil
-}
-
-// countProduced returns the number of topics and partitions that a Produce request claims to have. Package kmsg allocates
-// for all of them at once, which could take ten times the size of a large request.
-func countProduced(r kbin.Reader, version int16) int {
-	if version >= 3 {
-		r.NullableString()
-	}
-	r.Span(6) // acks and timeout
-	topics := r.ArrayLen()
-	count := max(int(topics), 0)
-	for ; topics > 0 && r.Ok() && count <= maxPartitions; topics-- {
-		r.Span(int(r.Int16()))
-		partitions := r.ArrayLen()
-		count += max(int(partitions), 0)
-		for ; partitions > 0 && r.Ok(); partitions-- {
-			r.Int32()
-			r.NullableBytes()
-		}
-	}
-	return count
 }
 
 // appendResponse appends a response with its length and its header to an empty dst.

@@ -14,10 +14,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/kafka/backend"
 	"github.com/goddard-mq/goddard/internal/parallel"
-	"github.com/goddard-mq/goddard/internal/transport/remoting"
-	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/multiread"
-	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // These timestamps of a ListOffsets request ask for the bounds of a partition.
@@ -29,10 +26,9 @@ const (
 // listed is the answer for one partition. Its field Timestamp holds the question until it is answered.
 type listed = *kmsg.ListOffsetsResponseTopicPartition
 
-// listOffsets returns the bounds of partitions, or the offsets at a time. The time is that at which a broker has stored
-// a message, and not the timestamp that a producer has given to its record.
-func listOffsets(ctx context.Context, call *backend.Call, req *kmsg.ListOffsetsRequest, resp *kmsg.ListOffsetsResponse) {
-	ctx, cancel := context.WithTimeout(ctx, 3*backend.Timeout)
+// listOffsets returns the bounds of partitions, or the offsets of their first records from a timestamp on.
+func (c *conn) listOffsets(ctx context.Context, call *backend.Call, req *kmsg.ListOffsetsRequest, resp *kmsg.ListOffsetsResponse) {
+	ctx, cancel := context.WithTimeout(ctx, searchTime)
 	defer cancel()
 	var all sources[listed]
 	for _, asked := range req.Topics {
@@ -49,12 +45,12 @@ func listOffsets(ctx context.Context, call *backend.Call, req *kmsg.ListOffsetsR
 		}
 		resp.Topics = append(resp.Topics, kmsg.ListOffsetsResponseTopic{Topic: asked.Topic, Partitions: answers})
 	}
-	parallel.Each(backend.Parallel, all, func(_ int, s *source[listed]) {
-		s.read(ctx, call, 0)
+	parallel.Each(backend.Parallel, all, func(_ int, s *source[listed]) { s.read(ctx, call, 0) })
+	for _, s := range all {
 		for i, answer := range s.answers {
-			answer.ErrorCode = call.Code(listOffset(ctx, call.Cluster, s, i), kerr.NotLeaderForPartition)
+			answer.ErrorCode = call.Code(c.listOffset(ctx, call, s, i), kerr.NotLeaderForPartition)
 		}
-	})
+	}
 }
 
 // queried returns the topic whose offsets a client asks for.
@@ -74,11 +70,11 @@ func queried(ctx context.Context, call *backend.Call, asked *kmsg.ListOffsetsReq
 }
 
 // listOffset completes the answer with an index.
-func listOffset(ctx context.Context, c *backend.Cluster, s *source[listed], i int) error {
+func (c *conn) listOffset(ctx context.Context, call *backend.Call, s *source[listed], i int) (err error) {
 	answer, q := s.answers[i], s.queues[i]
 	asked := answer.Timestamp
 	answer.Timestamp = -1
-	if err := s.errorAt(c, i); err != nil && !errors.Is(err, kerr.OffsetOutOfRange) {
+	if err := s.errorAt(call.Cluster, i); err != nil && !errors.Is(err, kerr.OffsetOutOfRange) {
 		return err
 	}
 	bounds := s.results[i]
@@ -92,19 +88,6 @@ func listOffset(ctx context.Context, c *backend.Cluster, s *source[listed], i in
 	case asked < 0:
 		return backend.Refuse(kerr.UnsupportedVersion, "offsets can be listed by time, earliest and latest, but not by the timestamp %d", asked)
 	}
-	search := protocol.SearchOffsetHeader{Topic: q.Topic, QueueID: q.ID, Timestamp: asked, BoundaryType: "lower"}
-	resp, err := c.Ask(ctx, s.group, &remoting.Command{Code: protocol.SearchOffsetByTimestamp, Header: header.Of(search)})
-	if err != nil {
-		return err
-	}
-	var found struct {
-		Offset int64 `header:"offset,required"`
-	}
-	if err := header.Decode(resp.Fields, &found); err != nil {
-		return err
-	}
-	if offset := max(found.Offset, bounds.Min); offset < bounds.Max { // The offset stays -1 if no message is that new.
-		answer.Offset, answer.Timestamp = offset, asked
-	}
-	return nil
+	answer.Offset, answer.Timestamp, err = c.findByTime(ctx, call, question{s.group, q.Topic, q.ID, asked}, &bounds)
+	return err
 }

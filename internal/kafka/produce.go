@@ -6,289 +6,216 @@ package kafka
 import (
 	"cmp"
 	"context"
-	"errors"
+	"runtime"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
-	"github.com/goddard-mq/goddard/internal/access/quota"
-	"github.com/goddard-mq/goddard/internal/access/router"
-	"github.com/goddard-mq/goddard/internal/admin/numbering"
 	"github.com/goddard-mq/goddard/internal/kafka/backend"
-	"github.com/goddard-mq/goddard/internal/kafka/records"
-	"github.com/goddard-mq/goddard/internal/parallel"
-	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
-	"github.com/goddard-mq/goddard/internal/wire/message"
-	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 const (
-	// maxUnpackedBytes limits the records of one batch after decompression.
-	maxUnpackedBytes = 16 << 20
-	// waveBytes is the size from which the converted batches of a request are sent before more are converted.
+	// maxBatchBytes limits one batch, before and after decompression.
+	maxBatchBytes = 16 << 20
+	// waveBytes is the size from which converted batches are sent before more are read.
 	waveBytes = 4 << 20
-	// recordOverhead is about what a broker adds to each message of a batch, apart from the topic.
-	recordOverhead = 128
-	// producerGroup is the name under which brokers see the sends of all Kafka clients.
-	producerGroup = "KAFKA_PRODUCER"
+	// sharedBytes limits the size of the requests that are served together. The first of them waits for the others.
+	sharedBytes = 1 << 20
+	// answerBytes is about the memory for the answer to one topic or partition.
+	answerBytes = 256
 )
 
-// sending is the batch for one partition on its way to the queue.
-type sending struct {
-	answer  *kmsg.ProduceResponseTopicPartition
-	topic   string
-	queue   numbering.Queue
-	numbers string // see numbering.Field
-	batch   *records.Batch
-	order   *order // is nil if the producer is not idempotent
-	parts   []part // has more than one element if the batch is too large for one request to the broker
-	err     error
-}
-
-// part is the body of a batch for a broker.
-type part struct {
-	body    []byte
-	records int
-}
-
-// production is one Produce request.
+// production is a series of Produce requests that have arrived together. Their batches share requests to the brokers,
+// and so the syncs of the log.
 type production struct {
 	conn     *conn
-	call     *backend.Call
 	settings BrokerSettings
+	requests []*produceRequest // have been read completely
+	// deadline ends the waits for brokers. The time in which the client sends does not count.
+	deadline time.Time
 	wave     []*sending // are converted, and not sent yet
-	bytes    int        // is the size of wave
-	orders   map[*order]bool
+	bytes    int        // is the memory of wave
 }
 
-// produce stores the batches of a request. Every value of acks gets the guarantees that the brokers give to other clients.
-func (c *conn) produce(_ context.Context, call *backend.Call, req *kmsg.ProduceRequest, resp *kmsg.ProduceResponse) {
-	// A producer with acks=0 may close its connection right after the request, so only the server's stop ends the request.
-	timeout := min(max(time.Duration(req.TimeoutMillis)*time.Millisecond, time.Second), 3*backend.Timeout)
-	ctx, cancel := context.WithTimeout(c.server.stopped, timeout)
-	defer cancel()
-	c.silent = req.Acks == 0
-	p := production{conn: c, call: call, settings: c.server.cfg.Broker(), orders: map[*order]bool{}}
-	resp.Topics = make([]kmsg.ProduceResponseTopic, len(req.Topics))
-	for i, sent := range req.Topics {
-		answers := make([]kmsg.ProduceResponseTopicPartition, len(sent.Partitions))
-		resp.Topics[i] = kmsg.ProduceResponseTopic{Topic: sent.Topic, Partitions: answers}
-		t, err := numbered(ctx, call, sent.Topic, auth.Pub, sent.Partitions, func(p *kmsg.ProduceRequestTopicPartition) int32 { return p.Partition })
-		for j, partition := range sent.Partitions {
-			answers[j] = kmsg.NewProduceResponseTopicPartition()
-			answers[j].Partition, answers[j].BaseOffset = partition.Partition, -1
-			s := &sending{answer: &answers[j], err: err}
-			p.add(ctx, s, sent.Topic, t, partition.Records)
-		}
-	}
-	p.flush(ctx)
+// produceRequest is what remains of a request after its batches are read.
+type produceRequest struct {
+	call   *backend.Call
+	id     int32
+	silent bool // is true with acks=0, which asks for no response
+	resp   kmsg.ProduceResponse
+	err    error // is the reason why the request could not be read to its end
 }
 
-// numbered returns the topic that a request names with some of its partitions. It checks the client's right to the topic.
-func numbered[P any](
-	ctx context.Context, call *backend.Call, name string, actions auth.Actions, partitions []P, number func(*P) int32,
-) (*backend.Topic, error) {
-	stored, err := call.Topic(name, actions)
-	if err != nil {
-		return nil, err
-	}
-	highest := int32(0)
-	for i := range partitions {
-		highest = max(highest, number(&partitions[i]))
-	}
-	return call.Cluster.Numbered(ctx, stored, highest)
-}
-
-// add converts a batch and puts it into the wave. t is nil if s has failed already. The order of the producer learns of
-// such a batch too, because the next one must not overtake it.
-func (p *production) add(ctx context.Context, s *sending, name string, t *backend.Topic, encoded []byte) {
+// produce serves the Produce request of a size with which the stream continues, and those that wait behind it. Every
+// value of acks gets the guarantees that the brokers give to other clients.
+func (c *conn) produce(size int) error {
+	p := production{conn: c, settings: c.server.cfg.Broker()}
 	var err error
-	if s.batch, err = records.ReadBatch(encoded); err == nil {
-		s.order = p.conn.producers.of(name, s.answer.Partition, s.batch)
-	}
-	if s.order != nil {
-		if p.orders[s.order] { // The request names the partition twice.
-			p.flush(ctx)
+	for total, more := size, true; more; total += size {
+		if err = p.read(size); err != nil {
+			break
 		}
-		p.orders[s.order] = true
-		err = s.order.admit(s.batch)
+		c.awaitNext()
+		size, more = c.nextProduce(sharedBytes - total)
 	}
-	if s.err == nil {
-		s.err = err
-	}
-	if s.err == nil {
-		s.err = p.prepare(ctx, s, t)
-	}
-	p.wave = append(p.wave, s)
-	if p.bytes >= waveBytes {
-		p.flush(ctx)
-	}
-}
-
-// prepare checks a batch, and converts it.
-func (p *production) prepare(ctx context.Context, s *sending, t *backend.Topic) (err error) {
-	s.topic, s.numbers = t.Name, t.Numbers
-	if s.queue, err = t.Queue(s.answer.Partition); err != nil {
-		return err
-	}
-	config := t.Configs[s.queue.Broker]
-	switch {
-	case config == nil:
-		p.call.Cluster.ForgetTopic(t.Name)
-		return kerr.NotLeaderForPartition
-	case !protocol.CanWrite(config.Perm):
-		return backend.Refuse(kerr.KafkaStorageError, "topic %s is closed for writing at %s: see 'goddard topic describe %[1]s'", t.Name, s.queue.Broker)
-	case protocol.DedupOf(config.Attributes).On() && protocol.DedupOf(config.Attributes).ByKey:
-		return backend.Refuse(kerr.InvalidRecord,
-			"topic %s has dedup.by=key, which would drop the updates of a key: write to another topic, or deduplicate by id", t.Name)
-	}
-	before := p.conn.memory.Used()
-	defer func() { p.bytes += p.conn.memory.Used() - before }()
-	if s.batch.IsPacked() {
-		if err := p.unpack(ctx, s.batch); err != nil {
+	p.flush()
+	for _, r := range p.requests {
+		if r.silent {
+			continue
+		}
+		if err := c.respond(r.id, &r.resp); err != nil {
 			return err
 		}
 	}
-	if err := p.convert(ctx, s, protocol.IsCompacted(config.Attributes)); err != nil {
-		return err
-	}
-	return p.charge(ctx, s)
+	return cmp.Or(err, c.fault)
 }
 
-func (p *production) unpack(ctx context.Context, b *records.Batch) (err error) {
-	noMemory := p.conn.memory.Expand(ctx, len(b.Records), maxUnpackedBytes, func(limit int) (used int, fits bool) {
-		if err = b.Unpack(limit); err != nil {
-			return 0, !errors.Is(err, message.ErrTooLarge)
-		}
-		return len(b.Records), true
-	})
-	return cmp.Or(noMemory, err)
-}
-
-// convert turns the records of a batch into the bodies of batches for the broker.
-func (p *production) convert(ctx context.Context, s *sending, compacted bool) error {
-	const propertyBytes = 96 // is about what the endpoint adds to each record
-	estimate := len(s.batch.Records) + propertyBytes*min(int(s.batch.NumRecords), len(s.batch.Records))
-	if estimate > 4*maxUnpackedBytes {
-		return backend.Refuse(kerr.MessageTooLarge, "the batch has %d records, which is too many: lower batch.size", s.batch.NumRecords)
+// nextProduce returns the size of the next request if that has begun to arrive, is a Produce request, and has at most
+// limit bytes. It does not wait for the client.
+func (c *conn) nextProduce(limit int) (size int, ok bool) {
+	if limit <= 0 || c.fault != nil {
+		return 0, false
 	}
-	if err := p.conn.reserve(ctx, estimate); err != nil {
-		return err
+	if len(c.next) == 0 {
+		runtime.Gosched() // The goroutine of awaitNext gets the chance to look at the socket.
 	}
-	var id, properties []byte
-	index, stored, now := int32(0), 0, time.Now()
-	return s.batch.Each(func(r *records.Record) error {
-		if s.order != nil {
-			id = appendID(id[:0], s.batch, s.answer.Partition, index)
-		} else {
-			id = message.AppendUniqueIDAt(id[:0], now)
-		}
-		index++
-		properties = r.AppendProperties(properties[:0], id)
-		size := len(r.Value) + len(properties) + len(s.topic) + recordOverhead
-		switch {
-		case len(properties) > p.settings.PropertyBytes:
-			return backend.Refuse(kerr.InvalidRecord, "the key and the headers of a record take %d bytes, and at most %d are allowed: "+
-				"put large data into the value", len(properties), p.settings.PropertyBytes)
-		case size > p.settings.BodyBytes:
-			return backend.Refuse(kerr.MessageTooLarge, "a record takes %d bytes, and at most %d are allowed (maxMessageSize)", size, p.settings.BodyBytes)
-		case compacted && r.Key == nil:
-			return backend.Refuse(kerr.InvalidRecord, "topic %s is compacted, so each record needs a key", s.topic)
-		}
-		if stored += size; len(s.parts) == 0 || stored > p.settings.BodyBytes {
-			s.parts, stored = append(s.parts, part{body: make([]byte, 0, min(estimate, p.settings.BodyBytes))}), size
-		}
-		last := &s.parts[len(s.parts)-1]
-		last.body = message.AppendBatchItem(last.body, message.BatchItem{Body: r.Value, Properties: properties})
-		last.records++
-		return nil
-	})
-}
-
-// charge counts a batch against the quotas. As in Kafka, a client above its quota is slowed down by waiting.
-func (p *production) charge(ctx context.Context, s *sending) error {
-	if !p.call.Quotas.Active() {
-		return nil
-	}
-	pass := p.call.Quota(s.topic)
-	for {
-		err := pass.Send(int(s.batch.NumRecords), len(s.batch.Records), time.Now())
-		exceeded, ok := errors.AsType[*quota.Exceeded](err)
-		if !ok {
-			return err
-		}
-		deadline, _ := ctx.Deadline()
-		endsInTime := exceeded.Wait > 0 && exceeded.Wait <= time.Until(deadline)/2 // The other half is for storing the batch.
-		if !endsInTime || !sleep.For(p.conn.server.leaving, exceeded.Wait) {
-			return backend.Refuse(kerr.KafkaStorageError, "%v", err)
-		}
-	}
-}
-
-// flush sends the batches of the wave, and fills in their answers.
-func (p *production) flush(ctx context.Context) {
-	parallel.Each(backend.Parallel, p.wave, func(_ int, s *sending) {
-		if s.err == nil {
-			s.err = p.send(ctx, s)
-		}
-	})
-	for _, s := range p.wave {
-		s.answer.ErrorCode, s.answer.ErrorMessage = p.call.Code(s.err, kerr.NotLeaderForPartition), backend.Text(s.err)
-		switch {
-		case s.err != nil && p.conn.silent: // A closed connection is the only sign of a failure for a producer with acks=0.
-			p.conn.fault = refusef("%s with acks=0: %w", p.call.Request, s.err)
-		case s.err == nil:
-			p.conn.server.metrics.produced.Add(float64(s.batch.NumRecords))
-			if s.order != nil {
-				s.order.stored(s.batch)
+	select {
+	case err := <-c.next:
+		if err == nil && c.reader.Buffered() >= frameStart {
+			if size, key, err := c.peekFrame(); err == nil && key == kmsg.Produce && size <= limit {
+				return size, true
 			}
 		}
+		c.next <- err
+	default:
 	}
-	p.conn.memory.Set(p.conn.memory.Used() - p.bytes)
-	p.wave, p.bytes = nil, 0
-	clear(p.orders)
+	return 0, false
 }
 
-// send stores the parts of a batch one after the other. The answer gets no offset if other messages have come between them.
-func (p *production) send(ctx context.Context, s *sending) error {
-	first, count := int64(0), int64(0)
-	for i, part := range s.parts {
-		req := &remoting.Command{Code: protocol.SendBatchMessage, Body: part.body, Header: &protocol.SendRequest{
-			ProducerGroup: []byte(producerGroup), Topic: []byte(s.topic), DefaultTopic: []byte(s.topic), BrokerName: []byte(s.queue.Broker),
-			QueueID: s.queue.ID, BornTimestamp: time.Now().UnixMilli(), Batch: true,
-		}}
-		req.Fields.Add(numbering.Field, s.numbers)
-		router.SetBornHost(req, p.call.Addr)
-		resp, err := p.call.Cluster.Ask(ctx, s.queue.Broker, req)
-		if err != nil {
-			return p.sendError(s, err)
+// read reads one request, and adds its batches to the wave.
+func (p *production) read(size int) error {
+	c := p.conn
+	in := produceStream{in: c.reader, left: 4 + size}
+	var h head
+	var acks int16
+	var timeout time.Duration
+	p.receive(func() {
+		in.skip(4)
+		h = in.head()
+		if h.version >= 3 {
+			in.text() // The batches of a transaction are refused.
 		}
-		var result protocol.SendResponse
-		if err := result.Decode(resp.Fields); err != nil {
-			return err
-		}
-		if i == 0 {
-			first = result.QueueOffset
-		} else if result.QueueOffset != first+count {
-			first = -1
-		}
-		count += int64(part.records)
+		acks = in.int16()
+		timeout = time.Duration(in.int32()) * time.Millisecond
+	})
+	call, _, err := c.begin(h)
+	if err := cmp.Or(err, in.err); err != nil {
+		return err
 	}
-	s.answer.BaseOffset = first
-	return nil
+	if len(p.requests) == 0 {
+		p.deadline = time.Now().Add(min(max(timeout, time.Second), 3*backend.Timeout))
+	}
+	r := &produceRequest{call: call, id: h.id, silent: acks == 0, resp: kmsg.ProduceResponse{Version: h.version}}
+	r.resp.Topics = make([]kmsg.ProduceResponseTopic, p.count(&in))
+	for i := 0; i < len(r.resp.Topics) && in.err == nil; i++ {
+		p.readTopic(&in, r, &r.resp.Topics[i])
+	}
+	p.receive(func() { in.skip(in.left) })
+	if r.err = in.err; r.err == nil {
+		p.requests = append(p.requests, r)
+	}
+	return r.err
 }
 
-// sendError gives the error of a send the code that makes producers do the right thing.
-func (p *production) sendError(s *sending, err error) error {
-	switch {
-	case protocol.HasCode(err, protocol.FlushDiskTimeout, protocol.FlushSlaveTimeout, protocol.SlaveNotAvailable):
-		return backend.Refuse(kerr.NotEnoughReplicasAfterAppend, "%v", err)
-	case protocol.HasCode(err, protocol.TopicNotExist, protocol.InvalidParameter): // The topic may have been created again.
-		p.call.Cluster.ForgetTopic(s.topic)
-		return backend.Refuse(kerr.UnknownTopicOrPartition, "%v", err)
+// receive calls read, which waits for the client.
+func (p *production) receive(read func()) {
+	began := time.Now()
+	p.conn.receive(read)
+	p.deadline = p.deadline.Add(time.Since(began))
+}
+
+// context returns the context for a wait. A producer with acks=0 may close its connection right after the request, so
+// that does not end it.
+func (p *production) context() (context.Context, context.CancelFunc) {
+	return context.WithDeadline(p.conn.server.stopped, p.deadline)
+}
+
+// count reads the length of a list, and reserves the memory for its answers.
+func (p *production) count(in *produceStream) (n int) {
+	p.receive(func() { n = in.count() })
+	if err := p.conn.reserve(p.conn.server.stopped, n*answerBytes); err != nil {
+		in.err = refusal{err}
+		return 0
 	}
-	return err
+	return n
+}
+
+// readTopic reads the batches for one topic.
+func (p *production) readTopic(in *produceStream, r *produceRequest, answer *kmsg.ProduceResponseTopic) {
+	p.receive(func() { answer.Topic = in.text() })
+	answer.Partitions = make([]kmsg.ProduceResponseTopicPartition, p.count(in))
+	if in.err != nil {
+		return
+	}
+	stored, refused := r.call.Topic(answer.Topic, auth.Pub)
+	var t *backend.Topic
+	for i := range answer.Partitions {
+		s := &sending{request: r, name: answer.Topic, answer: &answer.Partitions[i]}
+		s.answer.Default()
+		s.answer.BaseOffset = -1
+		var size int
+		p.receive(func() { s.answer.Partition, size = in.int32(), in.size() })
+		if in.err != nil {
+			return
+		}
+		if refused == nil && (t == nil || int(s.answer.Partition) >= len(t.Queues)) {
+			ctx, cancel := p.context()
+			t, refused = r.call.Cluster.Numbered(ctx, stored, s.answer.Partition)
+			cancel()
+		}
+		s.topic, s.err = t, refused
+		p.readBatch(in, s, size)
+		p.wave = append(p.wave, s)
+		if p.bytes >= waveBytes && in.err == nil {
+			p.flush()
+		}
+	}
+}
+
+// readBatch reads and converts a batch of a size. Afterwards, only the converted batch takes memory.
+func (p *production) readBatch(in *produceStream, s *sending, size int) {
+	if size > maxBatchBytes {
+		s.err = backend.Refuse(kerr.MessageTooLarge, "the batch has %d bytes, and at most %d are allowed: lower batch.size", size, maxBatchBytes)
+		p.receive(func() { in.skip(size) })
+		return
+	}
+	memory := &p.conn.memory
+	before := memory.Used()
+	defer func() {
+		memory.Set(before + cap(s.body))
+		p.bytes += cap(s.body)
+	}()
+	encoded, release, err := p.conn.borrow(p.conn.server.stopped, size)
+	if err != nil {
+		in.err = refusal{err}
+		return
+	}
+	defer release()
+	p.receive(func() { in.read(encoded[:size]) })
+	if in.err == nil {
+		p.prepare(s, encoded[:size])
+	}
+}
+
+// borrow returns an empty buffer for n bytes, and adds it to the memory of the request.
+func (c *conn) borrow(ctx context.Context, n int) (buffer []byte, release func(), err error) {
+	if err := c.reserve(ctx, n); err != nil {
+		return nil, nil, err
+	}
+	buffer, release = remoting.Borrow(n)
+	c.memory.Set(c.memory.Used() + cap(buffer) - n)
+	return buffer, release, nil
 }

@@ -5,22 +5,19 @@ package kafka
 
 import (
 	"context"
-	"encoding/binary"
-	"encoding/hex"
-	"math"
 	"math/rand/v2"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/goddard-mq/goddard/internal/kafka/backend"
-	"github.com/goddard-mq/goddard/internal/kafka/records"
+	"github.com/goddard-mq/goddard/internal/wire/sequence"
 )
 
 // This file has what idempotent producers need. Such a producer numbers the records of each partition, and has several
-// batches under way at once. The servers keep no table of producers. Instead, two rules give the same guarantees:
-//   - The numbers become the message id, so a topic's deduplication window drops a batch that is sent again.
-//   - A connection refuses a batch that could overtake an earlier one (see order.admit).
+// batches under way at once. Two rules give it Kafka's guarantees:
+//   - The numbers become the message ids of a sequenced batch, which a master stores only once (package wire/sequence).
+//   - A batch that could overtake an earlier one is stored only if it continues the stored numbers (see order.arrived).
 
 var errTransactions = backend.Refuse(kerr.TransactionalIDAuthorizationFailed,
 	"Kafka's transactions are not supported: remove transactional.id, and set processing.guarantee to at_least_once")
@@ -34,26 +31,6 @@ func initProducerID(_ context.Context, call *backend.Call, req *kmsg.InitProduce
 	resp.ProducerID, resp.ProducerEpoch = rand.Int64(), 0
 }
 
-// appendID appends the message id of a record of an idempotent producer. index is the record's place in its batch.
-func appendID(dst []byte, b *records.Batch, partition, index int32) []byte {
-	var id [16]byte
-	binary.BigEndian.PutUint64(id[:], uint64(b.ProducerID))
-	binary.BigEndian.PutUint16(id[8:], uint16(b.ProducerEpoch))
-	binary.BigEndian.PutUint16(id[10:], uint16(partition))
-	binary.BigEndian.PutUint32(id[12:], uint32(sequenceAfter(b.FirstSequence, index)))
-	start := len(dst)
-	dst = hex.AppendEncode(dst, id[:])
-	for i := start; i < len(dst); i++ {
-		if dst[i] >= 'a' {
-			dst[i] -= 'a' - 'A'
-		}
-	}
-	return dst
-}
-
-// sequenceAfter adds n to the number of a record. The numbers begin again at 0 after math.MaxInt32.
-func sequenceAfter(sequence, n int32) int32 { return (sequence + n) & math.MaxInt32 }
-
 // producers holds the order of each partition to which an idempotent producer writes through one connection.
 type producers map[producerPartition]*order
 
@@ -63,12 +40,9 @@ type producerPartition struct {
 	partition int32
 }
 
-// of returns the order for a batch, or nil if its producer is not idempotent.
-func (all *producers) of(topic string, partition int32, b *records.Batch) *order {
-	if b.ProducerID < 0 {
-		return nil
-	}
-	key := producerPartition{b.ProducerID, topic, partition}
+// of returns the order of a producer in a partition.
+func (all *producers) of(producer int64, topic string, partition int32) *order {
+	key := producerPartition{producer, topic, partition}
 	o := (*all)[key]
 	if o == nil {
 		if *all == nil || len(*all) >= maxPartitions { // A forgotten producer only has to send one batch again.
@@ -88,29 +62,31 @@ type order struct {
 }
 
 // errOvertakes has a code after which all clients send the batch again.
-var errOvertakes = kerr.NotEnoughReplicas
+var errOvertakes error = kerr.NotEnoughReplicas
 
-// admit returns an error if a batch must not be stored yet. A batch is admitted in three cases:
-//   - It is the producer's first.
+// arrived notes the first id of a batch, and reports whether all earlier batches are stored or given up. That is known in
+// three cases:
+//   - The batch is the producer's first.
 //   - It follows a batch that this connection has stored.
 //   - The producer has gone back to send it again. Producers do so only with their oldest unacknowledged batch.
 //
-// So a batch is refused after a failed one. The first batch on a new connection is refused once too, because the batch
-// before it may still be under way at another server, and fail there.
-func (o *order) admit(b *records.Batch) error {
-	if b.ProducerEpoch != o.epoch {
-		*o = order{epoch: b.ProducerEpoch, last: -1, next: -1}
+// It is not known after a failed batch. Nor is it on a new connection, because the batch before may still be under way at
+// another server, and fail there.
+func (o *order) arrived(id sequence.ID) bool {
+	if id.Epoch != o.epoch {
+		*o = order{epoch: id.Epoch, last: -1, next: -1}
 	}
-	sequence := b.FirstSequence
-	const half = math.MaxInt32 / 2
-	goesBack := o.last >= 0 && sequenceAfter(o.last, -sequence) < half
-	admitted := sequence == 0 && o.last < 0 || sequence == o.next || goesBack
-	o.last, o.next = sequence, -1
-	if !admitted {
-		return errOvertakes
-	}
-	return nil
+	isFirst := id.Number == 0 && o.last < 0
+	goesBack := o.last >= 0 && sequence.Distance(o.last, id.Number) <= 0
+	known := isFirst || id.Number == o.next || goesBack
+	o.last, o.next = id.Number, -1
+	return known
 }
 
-// stored records that the batch which was admitted last is stored.
-func (o *order) stored(b *records.Batch) { o.next = sequenceAfter(b.FirstSequence, b.NumRecords) }
+// ended notes the result of the batches that were sent together with the one that has arrived last. s is the last of them.
+func (o *order) ended(s *sending, stored bool) {
+	o.last = s.first.Number
+	if stored {
+		o.next = s.nextNumber()
+	}
+}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/kafka/backend"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -15,11 +16,30 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
+// maxReadBytes limits the records of one read. With its heads, the response then fits into a pooled buffer.
+const maxReadBytes = 960 << 10
+
+// numbered returns the topic that a request names with some of its partitions. It checks the client's right to the topic.
+func numbered[P any](
+	ctx context.Context, call *backend.Call, name string, actions auth.Actions, partitions []P, number func(*P) int32,
+) (*backend.Topic, error) {
+	stored, err := call.Topic(name, actions)
+	if err != nil {
+		return nil, err
+	}
+	highest := int32(0)
+	for i := range partitions {
+		highest = max(highest, number(&partitions[i]))
+	}
+	return call.Cluster.Numbered(ctx, stored, highest)
+}
+
 // source holds the queues that one request reads at one broker group. A is the type of the answer for a partition.
 type source[A any] struct {
 	group   string
 	queues  []multiread.Queue
-	answers []A // has an element for each queue
+	answers []A  // has an element for each queue
+	search  bool // see multiread.Header
 
 	// read sets these fields.
 	results []multiread.Result
@@ -64,7 +84,7 @@ func (s *source[A]) read(ctx context.Context, call *backend.Call, limit int) {
 	defer cancel()
 	var resp *remoting.Command
 	s.results, s.bytes = nil, 0
-	h := multiread.Header{MaxBytes: int32(limit), Client: call.Client()}
+	h := multiread.Header{MaxBytes: int32(limit), Client: call.Client(), Search: s.search}
 	resp, s.err = call.Cluster.Ask(ctx, s.group, readQueues(h, multiread.AppendQueues(nil, s.queues)))
 	if s.err == nil {
 		s.bytes = len(resp.Body)

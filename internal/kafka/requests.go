@@ -25,9 +25,10 @@ func requests() []request {
 		ofConn(0, 2, (*conn).saslAuthenticate),
 		ofConn(0, 8, (*conn).metadata),
 		// Versions 0 to 2 carry an old format of records, which is refused. Without them, librdkafka would not compress.
-		ofConn(0, 8, (*conn).produce),
+		// conn.produce serves this request while it arrives.
+		{key: kmsg.Produce.Int16(), highest: 8, name: namePrefix + kmsg.Produce.Name()},
 		ofConn(4, 11, (*conn).fetch),
-		handle(1, 5, listOffsets),
+		ofConn(1, 5, (*conn).listOffsets),
 		handle(0, 4, initProducerID),
 
 		// Topics.

@@ -15,6 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/access/quota"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/wire/kafkaname"
 	"github.com/goddard-mq/goddard/internal/wire/multiread"
@@ -34,6 +35,9 @@ type Endpoint struct {
 
 	refusals [256]faultlog.Fault // limit the lines in the log, for each error code
 }
+
+// HasSequences reports whether all masters store a sequenced batch only once. Those of the previous release do not.
+func (e *Endpoint) HasSequences() bool { return e.Format() >= dataformat.V10 }
 
 // Login is what a client has presented to prove who it is. It is checked again for each request, so a key that is
 // removed stops working at once.

@@ -4,6 +4,7 @@
 package backend
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/routing/lookup"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/response"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -113,8 +115,11 @@ func masterIn(info *protocol.ClusterInfo, group string) string {
 // errReplaced ends a request to a master that may hang.
 var errReplaced = errors.New("the master has not answered, and another broker has replaced it")
 
-// Ask sends a request to the master of a broker group. Any response but SUCCESS is a *protocol.Error. Only ctx limits the
-// wait, but it also ends when another broker becomes the master. After an error, the request may have been executed.
+// ErrUnanswered is wrapped by the error for a request that a master may have got, and has not answered.
+var ErrUnanswered = errors.New("no response")
+
+// Ask sends a request to the master of a broker group. Any response but SUCCESS is returned with a *protocol.Error. Only
+// ctx limits the wait, but it also ends when another broker becomes the master.
 func (c *Cluster) Ask(ctx context.Context, group string, req *remoting.Command) (*remoting.Command, error) {
 	info, err := c.Brokers(ctx, 2*masterCheck)
 	if err == nil && masterIn(info, group) == "" {
@@ -130,12 +135,16 @@ func (c *Cluster) Ask(ctx context.Context, group string, req *remoting.Command) 
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer time.AfterFunc(masterCheck, func() { c.watchMaster(ctx, group, addr, cancel) }).Stop()
-	resp, err := admin.SuccessOf(c.Admin.CallUntilDone(ctx, addr, req))
-	if err != nil && ctx.Err() != nil {
-		err = context.Cause(ctx)
+	resp, err := c.Admin.CallUntilDone(ctx, addr, req)
+	_, unconnected := errors.AsType[*remoting.ConnectError](err)
+	switch {
+	case err == nil:
+		err = response.Error(resp)
+	case !unconnected && !errors.Is(err, remoting.ErrNotSent):
+		err = fmt.Errorf("%w: %w", ErrUnanswered, cmp.Or(context.Cause(ctx), err))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("broker group %s: %w", group, err)
+		return resp, fmt.Errorf("broker group %s: %w", group, err)
 	}
 	return resp, nil
 }

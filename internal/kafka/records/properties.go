@@ -116,6 +116,13 @@ func (r *Record) FromMessage(m *message.Record, body []byte) {
 	})
 }
 
+// TimestampOf returns the timestamp of the record for a stored message.
+func TimestampOf(m *message.Record) int64 {
+	var r Record
+	r.FromMessage(m, nil)
+	return r.Timestamp
+}
+
 func keyOf(keys []byte) []byte {
 	if text, isBinary := bytes.CutPrefix(keys, []byte(binaryKey)); isBinary {
 		if key, err := encoding.AppendDecode([]byte{}, text); err == nil {

@@ -20,8 +20,8 @@ type Writer struct {
 	field []byte
 }
 
-// Grow makes room for n bytes in a writer that has no records yet.
-func (w *Writer) Grow(n int) { w.out = make([]byte, 0, n+headBytes) }
+// NewWriter returns a writer that uses the capacity of an empty buffer, as far as that reaches.
+func NewWriter(buffer []byte) Writer { return Writer{out: buffer} }
 
 // Len returns the number of bytes that are written so far.
 func (w *Writer) Len() int { return len(w.out) }

@@ -31,8 +31,6 @@ const (
 )
 
 const (
-	// dedupWindow outlasts the repeats of Kafka's producers, which give up after two minutes by default.
-	dedupWindow = "5m"
 	// These are Kafka's defaults of retention.ms and delete.retention.ms.
 	defaultRetentionHours = 7 * 24
 	defaultTombstoneHours = 24
@@ -132,7 +130,7 @@ func shortestHours(masters []master) int64 {
 
 // attributes returns the attributes of a new topic.
 func (s settings) attributes(brokerHours int64) map[string]string {
-	attributes := map[string]string{protocol.AttrDedupWindow: dedupWindow}
+	attributes := map[string]string{}
 	if s.compacted {
 		attributes["cleanup.policy"] = "COMPACTION"
 	}

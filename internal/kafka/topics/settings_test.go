@@ -46,7 +46,7 @@ func TestSettingsKeepMessagesLongEnough(t *testing.T) {
 		"cleanup.policy=delete,compact retention.ms=-1":         {hours: endless},
 	} {
 		s, err := parse(text)
-		wanted := map[string]string{"dedup.window": dedupWindow, "cleanup.policy": want.policy, "reserve.time": want.hours}
+		wanted := map[string]string{"cleanup.policy": want.policy, "reserve.time": want.hours}
 		maps.DeleteFunc(wanted, func(_, value string) bool { return value == "" })
 		if got := s.attributes(72); err != nil || !maps.Equal(got, wanted) {
 			t.Errorf("%s: %v, %v; want %v", text, got, err, wanted)

@@ -15,8 +15,8 @@ type BatchItem struct {
 	Body, Properties []byte
 }
 
-// batchItemOverhead is the size of an item without body and properties.
-const batchItemOverhead = 22
+// BatchItemOverhead is the size of an item without body and properties.
+const BatchItemOverhead = 22
 
 // AppendBatchItem appends the encoded item to dst:
 //
@@ -31,7 +31,7 @@ func AppendBatchItem(dst []byte, it BatchItem) []byte {
 		panic(fmt.Sprintf("message: batch item with properties of %d bytes", len(it.Properties)))
 	}
 	be := binary.BigEndian
-	dst = be.AppendUint32(dst, uint32(batchItemOverhead+len(it.Body)+len(it.Properties)))
+	dst = be.AppendUint32(dst, uint32(BatchItemOverhead+len(it.Body)+len(it.Properties)))
 	dst = append(dst, 0, 0, 0, 0, 0, 0, 0, 0)
 	dst = be.AppendUint32(dst, uint32(it.Flag))
 	dst = be.AppendUint32(dst, uint32(len(it.Body)))
@@ -51,12 +51,12 @@ func EachBatchItem(b []byte, f func(BatchItem) error) error {
 		bad := func(at int, what string, size int) error {
 			return fmt.Errorf("%w: item %d: %s of %d bytes at byte %d", ErrBatch, n, what, size, at)
 		}
-		if len(b)-pos < batchItemOverhead {
+		if len(b)-pos < BatchItemOverhead {
 			return bad(pos, "rest", len(b)-pos)
 		}
 		it := BatchItem{Flag: int32(be.Uint32(b[pos+12:]))}
 		size := int(int32(be.Uint32(b[pos+16:])))
-		if size < 0 || size > len(b)-pos-batchItemOverhead {
+		if size < 0 || size > len(b)-pos-BatchItemOverhead {
 			return bad(pos+16, "body", size)
 		}
 		pos += 20

@@ -27,6 +27,8 @@ type Header struct {
 	WaitMillis int32 `header:"waitMillis,omitempty"`
 	// Client is the client for which the server reads.
 	Client Client `header:"client,omitempty"`
+	// Search is true if the server looks for an offset, and passes no message on. The topics then need not be numbered.
+	Search bool `header:"search,omitempty"`
 }
 
 // Client is a number that stands for a client of an endpoint, at whichever server its requests arrive.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
@@ -51,5 +52,11 @@ func testCompactionKeepsEmptyValues(t *testing.T) {
 	s.produce(record("new", []byte("1")))
 	if got := s.poll(c, 1)[0]; got.Offset != 6 {
 		t.Fatalf("got the offset %d", got.Offset)
+	}
+
+	// KafkaJS stops at a batch without records, so a fetch in the gap reads on.
+	var got kmsg.RecordBatch
+	if err := got.ReadFrom(s.dial(0).fetch("prices", time.Second, 5)[0].RecordBatches); err != nil || got.NumRecords != 1 {
+		t.Fatalf("in the gap before the log: got %+v, %v", got, err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"slices"
 	"testing"
 	"time"
 
@@ -29,12 +30,15 @@ func (w wire) offset(topic string, partition int32, timestamp int64) kmsg.ListOf
 // fetch reads the first partitions of a topic, each at its offset.
 func (w wire) fetch(topic string, wait time.Duration, offsets ...int64) []kmsg.FetchResponseTopicPartition {
 	w.t.Helper()
+	return ask[*kmsg.FetchResponse](w, fetchRequest(topic, wait, offsets...)).Topics[0].Partitions
+}
+
+func fetchRequest(topic string, wait time.Duration, offsets ...int64) *kmsg.FetchRequest {
 	asked := kmsg.FetchRequestTopic{Topic: topic}
 	for i, offset := range offsets {
 		asked.Partitions = append(asked.Partitions, kmsg.FetchRequestTopicPartition{Partition: int32(i), FetchOffset: offset, PartitionMaxBytes: 1 << 20})
 	}
-	req := &kmsg.FetchRequest{Version: 11, MaxWaitMillis: int32(wait.Milliseconds()), MaxBytes: 50 << 20, Topics: []kmsg.FetchRequestTopic{asked}}
-	return ask[*kmsg.FetchResponse](w, req).Topics[0].Partitions
+	return &kmsg.FetchRequest{Version: 11, MaxWaitMillis: int32(wait.Milliseconds()), MaxBytes: 50 << 20, Topics: []kmsg.FetchRequestTopic{asked}}
 }
 
 func TestFetchWaitsForAllPartitionsTogether(t *testing.T) {
@@ -92,6 +96,64 @@ func testOffsets(t *testing.T) {
 	if got := w.fetch("t", time.Second, 0)[0]; got.ErrorCode != kerr.OffsetOutOfRange.Code || got.LogStartOffset != 3 {
 		t.Fatalf("before the start: got %+v", got)
 	}
+}
+
+func TestSearchByTimestamp(t *testing.T) { virtual.Test(t, testSearchByTimestamp) }
+
+func testSearchByTimestamp(t *testing.T) {
+	s := single(t)
+	s.run("topic create t -q 1")
+	// Old records fill several reads. They are followed by records that are out of order, and from the future.
+	now := time.Now().UnixMilli()
+	var times []int64
+	for i := range int64(3000) {
+		times = append(times, now-5_000_000+1000*i)
+	}
+	times = append(times, now-9_000_000, now+60_000, now-1000, now+50_000, now+3_600_000, now-2000)
+	var records []*kgo.Record
+	for _, at := range times {
+		records = append(records, &kgo.Record{Topic: "t", Value: make([]byte, 500), Timestamp: time.UnixMilli(at)})
+	}
+	s.produce(records...)
+	w := s.dial(0)
+	for _, asked := range []int64{0, times[0], times[18] - 1, times[2999], times[2999] + 1, now + 40_000, now + 60_001, now + 3_600_001} {
+		offset, timestamp := slices.IndexFunc(times, func(at int64) bool { return at >= asked }), int64(-1)
+		if offset >= 0 {
+			timestamp = times[offset]
+		}
+		if got := w.offset("t", 0, asked); got.ErrorCode != 0 || got.Offset != int64(offset) || got.Timestamp != timestamp {
+			t.Errorf("at %d: got %+v, want the offset %d with the timestamp %d", asked, got, offset, timestamp)
+		}
+	}
+}
+
+func TestFetchWaitsForMinBytes(t *testing.T) { virtual.Test(t, testFetchWaitsForMinBytes) }
+
+func testFetchWaitsForMinBytes(t *testing.T) {
+	s := single(t)
+	s.run("topic create t -q 1")
+	reader, writer := s.dial(0), s.dial(0)
+	send := func() {
+		writer.produce("t", 0, batch{producer: -1, records: []kmsg.Record{{Value: make([]byte, 1000)}}})
+	}
+	req := fetchRequest("t", 4*time.Second, 0)
+	req.MinBytes = 2000
+	req.SessionID, req.SessionEpoch = -1, -1 // kafka-go sends these.
+	fetch := func(wantEnd int64, earliest, latest time.Duration) {
+		t.Helper()
+		began := time.Now()
+		resp := ask[*kmsg.FetchResponse](reader, req)
+		wantCode(t, "the fetch", resp.ErrorCode, nil)
+		got, took := resp.Topics[0].Partitions[0], time.Since(began)
+		if got.HighWatermark != wantEnd || len(got.RecordBatches) < int(wantEnd)*1000 || took < earliest || took > latest {
+			t.Fatalf("got %d bytes up to the offset %d after %v", len(got.RecordBatches), got.HighWatermark, took)
+		}
+	}
+	send()
+	fetch(1, 4*time.Second, 5*time.Second)
+	time.AfterFunc(time.Second, send)
+	fetch(2, time.Second, 2*time.Second)
+	fetch(2, 0, 100*time.Millisecond)
 }
 
 func TestOneAddressIsEnough(t *testing.T) { virtual.Test(t, testOneAddressIsEnough) }

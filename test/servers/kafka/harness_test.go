@@ -157,6 +157,11 @@ func (w wire) try(req kmsg.Request) (kmsg.Response, error) {
 	if _, err := w.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("test")).AppendRequest(nil, req, 1)); err != nil {
 		return nil, err
 	}
+	return w.receive(req)
+}
+
+// receive reads the response to a request.
+func (w wire) receive(req kmsg.Request) (kmsg.Response, error) {
 	var size uint32
 	if err := binary.Read(w, binary.BigEndian, &size); err != nil {
 		return nil, err

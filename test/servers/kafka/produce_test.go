@@ -49,9 +49,12 @@ func (b batch) encode() []byte {
 
 func (w wire) produce(topic string, partition int32, b batch) kmsg.ProduceResponseTopicPartition {
 	w.t.Helper()
+	return ask[*kmsg.ProduceResponse](w, b.request(topic, partition)).Topics[0].Partitions[0]
+}
+
+func (b batch) request(topic string, partition int32) *kmsg.ProduceRequest {
 	partitions := []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: b.encode()}}
-	req := &kmsg.ProduceRequest{Version: 8, Acks: -1, TimeoutMillis: 5000, Topics: []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: partitions}}}
-	return ask[*kmsg.ProduceResponse](w, req).Topics[0].Partitions[0]
+	return &kmsg.ProduceRequest{Version: 8, Acks: -1, TimeoutMillis: 5000, Topics: []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: partitions}}}
 }
 
 func values(records []*kgo.Record) string {
@@ -68,7 +71,7 @@ func TestBatchNeverOvertakesAFailedOne(t *testing.T) {
 
 func testBatchNeverOvertakesAFailedOne(t *testing.T) {
 	s := single(t)
-	s.run("topic create t -q 1 --dedup-window 5m")
+	s.run("topic create t -q 1")
 	w := s.dial(0)
 	send := func(w wire, sequence int32, want *kerr.Error) {
 		t.Helper()
@@ -110,7 +113,6 @@ func TestIdempotentProducerThroughFailover(t *testing.T) {
 			const count, keys = 1500, 20
 			s := cluster(t)
 			s.run("topic create stream -q 2")
-			s.run("topic update stream --dedup-window 5m")
 			c := s.client(kgo.DefaultProduceTopic("stream"), kgo.ProducerLinger(0))
 			var acknowledged atomic.Int64
 			for i := range count {
@@ -134,6 +136,9 @@ func TestIdempotentProducerThroughFailover(t *testing.T) {
 					t.Fatalf("key %d: got its record %d, want %d", i%keys, i/keys, next[i%keys])
 				}
 				next[i%keys]++
+			}
+			if stored := strings.Count(s.run("topic export stream"), "\n"); stored != count {
+				t.Fatalf("%d records are stored, want %d", stored, count)
 			}
 		})
 	}

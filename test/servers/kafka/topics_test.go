@@ -118,8 +118,8 @@ func testCreateAndDeleteTopics(t *testing.T) {
 	w.createTopic(kerr.InvalidPartitions, "many", 1<<30)
 	w.createTopic(kerr.InvalidConfig, "odd", 1, "retention.hours=1")
 	w.createTopic(kerr.InvalidTopicException, strings.Repeat("x", 128), 1)
-	if shown := s.run("topic describe shop.orders"); !strings.Contains(shown, "dedup.window=5m") || !strings.Contains(shown, "PARTITION") {
-		t.Errorf("topic describe shows no window or no partitions:\n%s", shown)
+	if shown := s.run("topic describe shop.orders"); strings.Contains(shown, "dedup.window") || !strings.Contains(shown, "PARTITION") {
+		t.Errorf("topic describe shows a window, or no partitions:\n%s", shown)
 	}
 
 	w.deleteTopic(nil, "shop.orders")

@@ -44,21 +44,20 @@ func (r *Reader) admit() error {
 	return nil
 }
 
-// Read returns the body of the response, with up to limit bytes of records. It may wait for the disk. The records are
-// counted in memory, and the response has fewer of them while memory is short.
-func (r *Reader) Read(client multiread.Client, queues []multiread.Queue, limit int, memory *budget.Reservation) ([]byte, error) {
+// Read appends the body of the response to the empty buffer dst, with up to h.MaxBytes of records. It may wait for the
+// disk. The records are counted in memory, and the response has fewer of them while memory is short.
+func (r *Reader) Read(dst []byte, h *multiread.Header, queues []multiread.Queue, memory *budget.Reservation) ([]byte, error) {
 	if err := r.admit(); err != nil {
 		return nil, err
 	}
-	response := response{reader: r, left: min(limit, maxBytes), memory: memory}
-	response.body = make([]byte, 0, len(queues)*multiread.ResultHead)
+	response := response{reader: r, body: dst, left: min(int(h.MaxBytes), maxBytes), memory: memory}
 	for _, q := range queues {
 		start := len(response.body)
 		response.body = append(response.body, make([]byte, multiread.ResultHead)...)
-		result := r.bounds(q)
+		result := r.bounds(q, h.Search)
 		switch {
 		case result.Status != multiread.OK && result.Status != multiread.OutOfRange:
-		case r.Holds(client, q):
+		case !h.Search && r.Holds(h.Client, q):
 			result.Status = multiread.OK // After OutOfRange, the client would choose an offset itself.
 		case result.Status == multiread.OK:
 			response.addRecords(q, &result)
@@ -68,13 +67,24 @@ func (r *Reader) Read(client multiread.Client, queues []multiread.Queue, limit i
 	return response.body, nil
 }
 
+// Room returns the size of the buffer for the result of Read, unless its first record is larger than limit.
+func (r *Reader) Room(queues []multiread.Queue, limit int) int {
+	heads := len(queues) * multiread.ResultHead
+	for _, q := range queues {
+		if _, end := r.Store.QueueRange(q.Topic, q.ID); q.MaxBytes > 0 && q.Offset < end {
+			return heads + min(max(limit, 0), maxBytes)
+		}
+	}
+	return heads
+}
+
 // bounds returns the result for a queue without its records.
-func (r *Reader) bounds(q multiread.Queue) multiread.Result {
+func (r *Reader) bounds(q multiread.Queue, search bool) multiread.Result {
 	t := r.Topics.Get(q.Topic)
 	switch {
 	case t == nil || q.ID < 0 || q.ID >= t.ReadQueueNums:
 		return multiread.Result{Status: multiread.NoQueue}
-	case !protocol.IsNumbered(t.Attributes) && !q.AsksForBounds(): // The reader has the numbers of a deleted topic.
+	case !protocol.IsNumbered(t.Attributes) && !q.AsksForBounds() && !search: // The reader has the numbers of a deleted topic.
 		return multiread.Result{Status: multiread.NoQueue}
 	case !protocol.CanRead(t.Perm) || !protocol.CanRead(r.Perm()):
 		return multiread.Result{Status: multiread.Forbidden}
@@ -98,9 +108,15 @@ type response struct {
 	hasRecords bool
 }
 
-// addRecords appends the records of a queue, and moves result.Next behind them.
+// addRecords appends the records of a queue, and moves result.Next behind them. It reads on across gaps.
 func (p *response) addRecords(q multiread.Queue, result *multiread.Result) {
 	start := len(p.body)
+	defer func() {
+		// Some readers cannot pass a gap without a record. They get both with their next request.
+		if len(p.body) == start && result.Next < result.Max {
+			result.Next = q.Offset
+		}
+	}()
 	for left := int(q.MaxBytes); min(left, p.left) > 0 && result.Next < result.Max; {
 		req := store.ReadRequest{
 			Topic: q.Topic, QueueID: q.ID, Offset: result.Next,
@@ -117,10 +133,7 @@ func (p *response) addRecords(q multiread.Queue, result *multiread.Result) {
 			return
 		}
 		p.body, result.Next = body, read.Next
-		if read.Status != store.Found { // The reader asks again behind the gap.
-			return
-		}
-		p.hasRecords = true
+		p.hasRecords = p.hasRecords || len(body) > start
 		p.left -= read.Bytes
 		left -= read.Bytes
 	}

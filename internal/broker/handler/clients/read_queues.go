@@ -27,8 +27,7 @@ func ReadQueuesRoute(reader *queueread.Reader, pool *router.Pool) router.Route {
 			return nil, protocol.Errorf(protocol.InvalidParameter, "%v", err)
 		}
 		if req.WaitMillis <= 0 {
-			body, err := reader.Read(req.Client, queues, int(req.MaxBytes), &x.Memory)
-			return &remoting.Command{Body: body}, err
+			return nil, readQueues(reader, x, &req, queues)
 		}
 		if router.IsForwarded(&x.Request) {
 			req.WaitMillis = min(req.WaitMillis, forwardedPollTime)
@@ -43,4 +42,20 @@ func ReadQueuesRoute(reader *queueread.Reader, pool *router.Pool) router.Route {
 		Handle: serve,
 		Pool:   pool,
 	}
+}
+
+// readQueues answers a request that does not wait, unless it returns an error.
+func readQueues(reader *queueread.Reader, x *remoting.Exchange, req *multiread.Header, queues []multiread.Queue) error {
+	var buffer []byte
+	if room := reader.Room(queues, int(req.MaxBytes)); x.Memory.Grow(room) {
+		x.Memory.Shrink(room) // The bytes stay reserved, and the records are counted against them.
+		var release func()
+		buffer, release = remoting.Borrow(room)
+		defer release()
+	}
+	body, err := reader.Read(buffer, req, queues, &x.Memory)
+	if err == nil {
+		x.ReplyTo().Send(&remoting.Command{Body: body})
+	}
+	return err
 }
