@@ -24,6 +24,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/broadcast"
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary"
 	"github.com/goddard-mq/goddard/internal/broker/consume/grouprate"
+	"github.com/goddard-mq/goddard/internal/broker/consume/growth"
 	"github.com/goddard-mq/goddard/internal/broker/consume/lite"
 	"github.com/goddard-mq/goddard/internal/broker/consume/longpoll"
 	"github.com/goddard-mq/goddard/internal/broker/consume/newqueue"
@@ -136,6 +137,8 @@ type Broker struct {
 	longPolls    *clients.LongPolls
 	rates        *grouprate.Limiter
 	permits      *permit.Rules
+	redirector   *growth.Redirector
+	growth       *growth.Service
 	pop          *pop.Service
 	readers      *readers.List
 	newQueues    *newqueue.Starter
@@ -241,6 +244,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.createProducers,
 		b.openSubgroups,
 		b.openCanary,
+		b.createGrowth,
 		b.createPermits,
 		b.createBroadcastOffsets,
 		b.createBroadcasts,
@@ -329,6 +333,7 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 		OtherGroups: b.view.OtherGroups,
 		CheckFilter: b.newReadFilters().Check,
 		Rollouts:    b.permits.Rollouts,
+		Growth:      b.growth,
 		Reserved:    b.reservedForLane,
 		Assignee:    b.coordinated.Rosters.Owner,
 	}

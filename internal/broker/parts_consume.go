@@ -7,6 +7,7 @@ package broker
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -18,6 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/broadcast"
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary"
 	"github.com/goddard-mq/goddard/internal/broker/consume/coordinate"
+	"github.com/goddard-mq/goddard/internal/broker/consume/growth"
 	"github.com/goddard-mq/goddard/internal/broker/consume/lite"
 	"github.com/goddard-mq/goddard/internal/broker/consume/newqueue"
 	"github.com/goddard-mq/goddard/internal/broker/consume/pacing"
@@ -31,6 +33,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
+	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -99,6 +102,43 @@ func (b *Broker) openCanary(context.Context, *Deps) error {
 	return nil
 }
 
+// createGrowth creates the part that keeps the order of a topic that gets more queues.
+func (b *Broker) createGrowth(context.Context, *Deps) error {
+	b.growth = growth.New(growth.Deps{
+		Logger:     b.log,
+		Store:      b.store,
+		Topics:     b.topics,
+		Offsets:    b.offsets,
+		Members:    b.members,
+		Locks:      b.locks,
+		Redirector: b.redirector,
+		Broker:     b.cfg.Load().Identity.Name,
+		Route: func(ctx context.Context, topic string) (*protocol.TopicRouteData, error) {
+			b.registrar.Wait(ctx)
+			return b.fetchRoute(ctx, topic)
+		},
+		Ready: func() error {
+			if b.mirrors() {
+				return errors.New("the source of the mirror advances the growth")
+			}
+			if refusal := b.refusal(); refusal != nil {
+				return refusal
+			}
+			return b.requireFinished(dataformat.V10)
+		},
+	})
+	b.state.Add(state.Component{Name: "growths of ordered topics", Lead: b.growth.Lead, Run: b.growth.Run})
+	return nil
+}
+
+// fetchRoute returns the route of a topic, or nil if the broker has no name server.
+func (b *Broker) fetchRoute(ctx context.Context, topic string) (*protocol.TopicRouteData, error) {
+	if len(b.cfg.Load().Names.Addrs) == 0 {
+		return nil, nil
+	}
+	return route.Fetch(ctx, b.nameServers, topic)
+}
+
 // createPermits creates the rules that decide what pulls and pops may get.
 func (b *Broker) createPermits(_ context.Context, d *Deps) error {
 	memory := rollout.OpenMemory(d.FS, filepath.Join(b.cfg.Load().Store.Root, "config", rollout.FileName), b.log)
@@ -137,7 +177,7 @@ func (b *Broker) createPermits(_ context.Context, d *Deps) error {
 		Lead:    memory.Lead,
 		Run:     func(ctx context.Context) error { return memory.Run(ctx, rollouts, record) },
 	})
-	b.permits = &permit.Rules{Store: b.store, Rates: b.rates, Divider: b.canary.Divider(), Rollouts: rollouts}
+	b.permits = &permit.Rules{Store: b.store, Rates: b.rates, Divider: b.canary.Divider(), Rollouts: rollouts, Growth: b.growth}
 	return nil
 }
 

@@ -50,6 +50,7 @@ func (b *Broker) topicsChanged(names []string) {
 	b.losses.queues.Changed(names...)
 	for _, name := range names {
 		b.windows.Changed(name)
+		b.growth.Changed(name)
 		if b.topics.Get(name) == nil {
 			b.wakeConsumers(name) // waiting consumers get the error that the topic does not exist
 		}

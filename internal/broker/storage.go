@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
+	"github.com/goddard-mq/goddard/internal/broker/consume/growth"
 	"github.com/goddard-mq/goddard/internal/broker/consume/readers"
 	"github.com/goddard-mq/goddard/internal/broker/deferred/relocate"
 	"github.com/goddard-mq/goddard/internal/broker/state"
@@ -185,6 +186,7 @@ func (b *Broker) addLocalTables(context.Context, *Deps) error {
 func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
 	cfg := b.cfg.Load()
 	tables := state.ForStore{State: b.state}
+	b.redirector = &growth.Redirector{Topics: b.topics}
 	deps := store.Deps{
 		FS:         d.FS,
 		Logger:     b.log,
@@ -193,6 +195,7 @@ func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
 		Recovering: d.Recovering,
 		Topics:     tables,
 		State:      tables,
+		Placer:     b.redirector,
 		Tier:       b.tier,
 		Hold:       b.holds,
 		Segments:   b.tier.Segments,

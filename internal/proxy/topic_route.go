@@ -21,6 +21,7 @@ type topicRoute struct {
 	groups  []brokerGroup // sorted by name
 	brokers []protocol.BrokerData
 	turn    atomic.Uint32 // of the next message that may go to any queue
+	first   int32         // is protocol.TopicRouteData.FirstQueues
 	dedup   *route.Route  // the same route, if the topic has a deduplication window
 }
 
@@ -33,7 +34,7 @@ type brokerGroup struct {
 
 func newTopicRoute(data *protocol.TopicRouteData, remoteAt func(name, addr string) *remote) *topicRoute {
 	data.LimitQueues()
-	r := &topicRoute{brokers: data.BrokerDatas}
+	r := &topicRoute{brokers: data.BrokerDatas, first: data.FirstQueues()}
 	r.turn.Store(rand.Uint32())
 	slices.SortFunc(r.brokers, func(a, b protocol.BrokerData) int { return cmp.Compare(a.BrokerName, b.BrokerName) })
 	for _, b := range r.brokers {
@@ -112,5 +113,5 @@ func (r *topicRoute) nextQueue(failed []string) (broker string, id int32, ok boo
 
 // queueOfKey returns the queue for a message group or a lite topic. A group without a master keeps its keys, and so their order.
 func (r *topicRoute) queueOfKey(key string) (broker string, id int32, ok bool) {
-	return r.queueAt(everyGroup, func(queues int32) int32 { return message.BucketOfKey(key, queues) })
+	return r.queueAt(everyGroup, func(queues int32) int32 { return message.GrownBucketOfKey(key, r.first, queues) })
 }

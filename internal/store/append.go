@@ -37,6 +37,7 @@ type appender struct {
 	queues  *queueTable
 	units   *unitBuilder
 	state   State
+	placer  Placer // may be nil
 	refusal *refusal
 
 	now func() time.Time // returns the current time for computing the age of messages; see Store.Now
@@ -56,6 +57,15 @@ type appender struct {
 // The queue offset is final only when w.Appended reports success. If the write fails because the disk is full, the
 // message is not stored, and a later message gets its offset.
 func (a *appender) Append(m *Message, w Waiter) { a.AppendTogether(unsafe.Slice(m, 1), w) }
+
+// StoredIn returns the queue into which Append would put a message now, see Placer.
+func (a *appender) StoredIn(m *Message) int32 {
+	probe := []Message{{Topic: m.Topic, QueueID: m.QueueID}}
+	if a.placer != nil && a.placer.Place(probe) {
+		a.placer.Unlock()
+	}
+	return probe[0].QueueID
+}
 
 // Commit starts writing the appended messages to the log, and may return before they are written. The broker calls it
 // once after it has handled all requests in a connection's read buffer, so that one write stores the messages of many
@@ -90,6 +100,9 @@ func (a *appender) appendTogether(messages []Message, w Waiter) (Status, error) 
 	}
 	if err := a.checkMessages(messages); err != nil {
 		return MessageIllegal, err
+	}
+	if a.placer != nil && a.placer.Place(messages) {
+		defer a.placer.Unlock()
 	}
 	for {
 		status, err := a.tryTogether(messages, w)

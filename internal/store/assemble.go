@@ -79,6 +79,7 @@ func (s *Store) assembleWriters() {
 		queues:  s.queueTable,
 		units:   s.units,
 		state:   s.deps.State,
+		placer:  s.deps.Placer,
 		refusal: s.refusal,
 		now:     s.cleaner.Now,
 	}

@@ -29,6 +29,14 @@ type Topics interface {
 	TopicRetention() map[string]time.Duration
 }
 
+// Placer can put new messages into other queues of their topics.
+type Placer interface {
+	// Place may change the QueueID of messages that are about to be appended. If it returns true, the store calls Unlock
+	// as soon as the messages have their offsets, or are refused.
+	Place(messages []Message) (locked bool)
+	Unlock()
+}
+
 // State connects the store with the broker's other data, such as its topics, offsets and timed messages. Package
 // broker/state implements it. An argument named content is the body of a state record, and is valid only during the
 // call.

@@ -25,6 +25,7 @@ type Deps struct {
 	Topics  Topics                // defaults to TopicFuncs{}
 	State   State                 // defaults to NoState{}
 	Group   Group                 // defaults to NoGroup{}
+	Placer  Placer                // is nil if each message goes to the queue that it names
 	// Written is called with the range of each write to the log, in log order, before the range is synced. ReadLog can
 	// already read that range. Written may be nil.
 	Written func(begin, end int64)

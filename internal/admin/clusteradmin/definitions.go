@@ -54,7 +54,8 @@ func ReadDefined(ctx context.Context, a *admin.Conn, t admin.Target) (*Defined, 
 		d.Brokers, d.Running[name] = append(d.Brokers, name), p.running
 		for topic, cfg := range p.topics {
 			if cfg != nil && !topicadmin.OfSystem(topic, info) && !protocol.IsLMQ(topic) {
-				delete(cfg.Attributes, protocol.AttrQueueNumbers) // the numbers are no part of a definition
+				delete(cfg.Attributes, protocol.AttrQueueNumbers) // Numbers and growths are no part of a definition.
+				delete(cfg.Attributes, protocol.AttrGrowth)
 				addAt(d.Topics, topic, name, cfg)
 			}
 		}

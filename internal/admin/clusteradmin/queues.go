@@ -29,7 +29,7 @@ func CheckQueueCount(queues int32) error {
 
 // PlanExpand returns the brokers of the target at which a topic gets more queues, up to the given number. Brokers without the topic
 // get it. With 0, the number is the highest that the topic has at any broker. A topic with a deduplication window gets to further
-// brokers only with 0, or if the target names one.
+// brokers only with 0, or if the target names one. An ordered topic is treated alike, and leaves its only broker only for a named one.
 func PlanExpand(ctx context.Context, a *admin.Conn, t admin.Target, topic string, queues int32) ([]topicadmin.QueueChange, safety.Warnings, error) {
 	if err := CheckQueueCount(queues); err != nil {
 		return nil, nil, err
@@ -57,7 +57,13 @@ func PlanExpand(ctx context.Context, a *admin.Conn, t admin.Target, topic string
 	for _, c := range configs {
 		template, highest = c, max(highest, c.WriteQueueNums)
 	}
-	if template != nil && protocol.DedupOf(template.Attributes).On() && queues != 0 && t.Broker == "" {
+	ordered := template != nil && topicadmin.IsOrdered(template)
+	if ordered && len(configs) == 1 && len(masters) > 1 && len(unfinished) == 0 && queues == 0 {
+		return nil, nil, admin.Invalid("topic %s is ordered, and stays on one broker group so that it can grow: "+
+			"give it a multiple of its %d queues with --queues, or name a further group with --broker", topic, highest)
+	}
+	stays := ordered || (template != nil && protocol.DedupOf(template.Attributes).On())
+	if stays && queues != 0 && t.Broker == "" {
 		masters = slices.DeleteFunc(masters, func(b admin.Broker) bool { return configs[b.Name] == nil })
 	}
 	if queues == 0 {
@@ -131,7 +137,7 @@ func Expand(ctx context.Context, a *admin.Conn, topic string, changes []topicadm
 		if err := prepareReaders(ctx, a, c, readers, topic); err != nil {
 			return fmt.Errorf("the new queues can be read, but not written yet: %w", err)
 		}
-		if err := topicadmin.SetTopicAt(ctx, a, &b, final); err != nil {
+		if err := topicadmin.GrowTopicAt(ctx, a, &b, final, c.Settle); err != nil {
 			return err
 		}
 		topicadmin.AwaitRoute(ctx, a, final, []admin.Broker{b})
@@ -248,13 +254,15 @@ func PlanShrink(ctx context.Context, a *admin.Conn, t admin.Target, topic string
 
 // StopWrites is the first phase of removing queues: producers no longer write to them, and consumers still read them.
 func StopWrites(ctx context.Context, a *admin.Conn, topic string, changes []topicadmin.QueueChange) error {
-	if err := topicadmin.OrderConfOf(ctx, a, topic).Follow(ctx, queueBrokers(changes), topicadmin.QueuesAfter(changes), false); err != nil {
-		return err
-	}
-	_, err := admin.Change("stop writes to queues of topic "+topic, queueBrokers(changes), func(b admin.Broker) error {
+	order := topicadmin.OrderConfOf(ctx, a, topic)
+	done, err := admin.Change("stop writes to queues of topic "+topic, queueBrokers(changes), func(b admin.Broker) error {
 		c := changes[slices.IndexFunc(changes, func(c topicadmin.QueueChange) bool { return c.Broker == b })]
 		return setQueues(ctx, a, &c, max(c.Config.ReadQueueNums, c.From), c.To)
 	})
+	// The entry follows only now, because the brokers may refuse the change. The closed queues still take messages.
+	if failed := order.Follow(ctx, done, topicadmin.QueuesAfter(changes), false); failed != nil {
+		err = errors.Join(err, failed)
+	}
 	return err
 }
 

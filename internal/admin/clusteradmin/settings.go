@@ -161,7 +161,7 @@ func changeSettings(ctx context.Context, a *admin.Conn, servers []admin.Settings
 		var err error
 		d, err = a.Decide(ctx, running, shared.IsWhole(), false, req)
 		// A loss at one broker group stops the change at all. After another refusal, each broker gives its own reason below.
-		if errors.Is(err, protocol.ErrWouldLose) {
+		if protocol.NeedsForce(err) {
 			return nil, err
 		}
 	}

@@ -249,7 +249,7 @@ func outgoingOf(m *messagefile.Message, properties map[string]string) (*outgoing
 // window, other messages go to the group at which a producer would repeat them.
 func (im *Importer) queueOf(m *messagefile.Message, properties map[string]string) protocol.MessageQueue {
 	rt := im.layout
-	if q, keyed := producerQueue(rt.Write, func(name string) string { return properties[name] }, im.places != nil); keyed {
+	if q, keyed := producerQueue(rt, func(name string) string { return properties[name] }, im.places != nil); keyed {
 		return q
 	}
 	if m.Queue >= 0 {

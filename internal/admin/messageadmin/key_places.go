@@ -16,6 +16,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -198,7 +199,8 @@ func (k *KeyPlaces) scan(ctx context.Context) error {
 
 // producerQueue returns the queue that the producer of a message chooses for the message's key, or false if the producer uses no key.
 // property returns a property of the message. Only messages of gRPC clients have the property __BORNHOST.
-func producerQueue(writable []protocol.MessageQueue, property func(name string) string, compacted bool) (protocol.MessageQueue, bool) {
+func producerQueue(rt *route.Route, property func(name string) string, compacted bool) (protocol.MessageQueue, bool) {
+	writable := rt.Write
 	key, grpc := property(message.PropShardingKey), property(message.PropBornHost) != ""
 	if lite := property(message.PropLiteTopic); lite != "" {
 		key, grpc = lite, true
@@ -209,7 +211,7 @@ func producerQueue(writable []protocol.MessageQueue, property func(name string) 
 	case key == "":
 		return protocol.MessageQueue{}, false
 	case grpc:
-		return writable[message.BucketOfKey(key, int32(len(writable)))], true
+		return writable[message.GrownBucketOfKey(key, rt.First, int32(len(writable)))], true
 	}
 	return writable[message.QueueOfKey(key, len(writable))], true
 }

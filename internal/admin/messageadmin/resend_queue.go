@@ -74,7 +74,7 @@ func (r *resending) queuesFor(ctx context.Context, rt *route.Route, from admin.B
 			return queues, nil
 		}
 	}
-	q, keyed := producerQueue(rt.Write, m.Property, keys.places != nil)
+	q, keyed := producerQueue(rt, m.Property, keys.places != nil)
 	if !keyed {
 		q = rt.Write[int(m.QueueOffset%int64(len(rt.Write)))]
 		if slices.ContainsFunc(rt.Write, func(q protocol.MessageQueue) bool { return q.BrokerName == from.Name }) {

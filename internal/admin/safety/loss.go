@@ -41,11 +41,7 @@ func Assess(ctx context.Context, a *admin.Conn, t admin.Target, change *protocol
 	open.Settings = withoutSecrets(change.Settings)
 	body := javajson.Marshal(&open, javajson.Standard)
 	answers, _ := admin.Each("assess the change", masters, func(b admin.Broker) (*protocol.Assessment, error) {
-		resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.PreviewChange, Body: body})
-		if err != nil {
-			return nil, err
-		}
-		return admin.Read[protocol.Assessment](resp, "the assessment")
+		return assessAt(ctx, a, b, body)
 	})
 	c := new(Costs)
 	c.Guarded = len(answers) > 0
@@ -57,6 +53,15 @@ func Assess(ctx context.Context, a *admin.Conn, t admin.Target, change *protocol
 		}
 	}
 	return c
+}
+
+// assessAt sends an encoded protocol.ProposedChange to a broker.
+func assessAt(ctx context.Context, a *admin.Conn, b admin.Broker, body []byte) (*protocol.Assessment, error) {
+	resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.PreviewChange, Body: body})
+	if err != nil {
+		return nil, err
+	}
+	return admin.Read[protocol.Assessment](resp, "the assessment")
 }
 
 // With returns known together with the warnings of the brokers. known has those that this package finds by itself, also

@@ -15,6 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/wire/attr"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -205,6 +206,11 @@ func (c *Checker) reordered(ctx context.Context, before, after Configs) Warnings
 		var text Text
 		switch why {
 		case attr.KeysOrdered:
+			if verdict := c.judgeOrder(ctx, after); verdict.Refusal != "" {
+				return Warnings{{Refused, Say("the change could put messages out of order: %s", verdict.Refusal)}}
+			} else if len(verdict.Grows) > 0 {
+				return Warnings{{Growth, Say("topic %s keeps its order: the new queues take messages after producers have learned of them", cfg.TopicName)}}
+			}
 			text = Say("topic %s is ordered, and with other queues for writing, its keys go to other queues", cfg.TopicName)
 		case attr.KeysReadInOrder:
 			text = Say("topic %s is read by an orderly group, and with other queues for writing, its keys go to other queues", cfg.TopicName)
@@ -214,6 +220,26 @@ func (c *Checker) reordered(ctx context.Context, before, after Configs) Warnings
 		return Warnings{{Order, text.and(Say(". New messages can overtake those with the same key that are not consumed yet"))}}
 	}
 	return failed
+}
+
+// judgeOrder asks a master what new settings do to the keys of an ordered topic. Without an answer, the verdict is empty.
+// The brokers check the change again when they get it.
+func (c *Checker) judgeOrder(ctx context.Context, after Configs) protocol.OrderVerdict {
+	change := &protocol.ProposedChange{Order: true}
+	for broker, cfg := range after {
+		change.Topics = append(change.Topics, protocol.ProposeTopic(cfg, true, broker))
+	}
+	body := javajson.Marshal(change, javajson.Standard)
+	masters, _ := c.a.Masters(ctx, admin.Target{Cluster: c.target.Cluster, All: true})
+	for _, b := range masters {
+		if after[b.Name] == nil || b.Addr == "" {
+			continue
+		}
+		if answer, err := assessAt(ctx, c.a, b, body); err == nil && answer.Order != nil {
+			return *answer.Order
+		}
+	}
+	return protocol.OrderVerdict{}
 }
 
 // writableQueues returns the number of queues to which producers write, for the broker groups that have some.

@@ -22,6 +22,7 @@ const (
 	Queues       Kind = "queues"       // says what becomes of the unread messages in removed queues
 	InUse        Kind = "in-use"       // a group has members or unread messages
 	Order        Kind = "order"        // keys go to other queues
+	Growth       Kind = "growth"       // an ordered topic gets more queues, and keeps its order
 	Duplicates   Kind = "duplicates"   // duplicates can pass a deduplication window
 	NoTier       Kind = "no-tier"      // a tiered topic is at brokers without a tiered store
 	Transactions Kind = "transactions" // undecided transactions are checked for a shorter time

@@ -29,8 +29,8 @@ func (e *ExistsError) Error() string {
 
 // CreateTopic creates a topic on all masters of the target, and returns those that did. It can be repeated after some of them have failed:
 // a topic with the same settings that never had a message is created where it is missing. Further queues then change neither the order of
-// messages nor where consumers start. Any other existing topic is an *ExistsError. A topic with a deduplication window is created on one
-// master only.
+// messages nor where consumers start. Any other existing topic is an *ExistsError. An ordered topic, and one with a deduplication window,
+// is created on one master only.
 func CreateTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.TopicConfig) ([]admin.Broker, error) {
 	if err := checkTopic(cfg); err != nil {
 		return nil, err
@@ -52,8 +52,8 @@ func CreateTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protoc
 		slices.Sort(absent)
 		return nil, &ExistsError{What: "topic", Name: cfg.TopicName, At: absent}
 	}
-	if setsWindow(cfg.Attributes) && t.Broker == "" {
-		if t, err = oneGroup(ctx, a, t, cfg.TopicName, there); err != nil {
+	if (setsWindow(cfg.Attributes) || IsOrdered(cfg)) && t.Broker == "" {
+		if t, err = oneGroup(ctx, a, t, cfg, there); err != nil {
 			return nil, err
 		}
 	}

@@ -51,8 +51,8 @@ func checkDedup(cfg *protocol.TopicConfig) error {
 }
 
 // oneGroup returns the target on which a new topic with a window is created. That is a single group, because Java producers retry at another one if they
-// can. It is the same in each attempt.
-func oneGroup(ctx context.Context, a *admin.Conn, t admin.Target, topic string, there []admin.Broker) (admin.Target, error) {
+// can. It is the same in each attempt. An ordered topic gets the least used group.
+func oneGroup(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.TopicConfig, there []admin.Broker) (admin.Target, error) {
 	if len(there) > 0 {
 		t.Broker = there[0].Name
 		return t, nil
@@ -62,7 +62,11 @@ func oneGroup(ctx context.Context, a *admin.Conn, t admin.Target, topic string, 
 	for i, b := range masters {
 		names[i] = b.Name
 	}
-	t.Broker = route.Home(names, topic)
+	var usage Usage
+	if IsOrdered(cfg) {
+		usage = readUsage(ctx, a, masters)
+	}
+	t.Broker = usage.Least(cfg.TopicName, names)
 	return t, err
 }
 

@@ -106,7 +106,8 @@ func AddTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.
 		if b.Unreachable() != nil && len(old.QueueDatas) > 0 {
 			continue // An application that creates its topic at each start must be able to start during an outage.
 		}
-		if i < 0 && windowed { // it stays on its groups
+		grown := old.FirstQueues() > 0 && old.QueueDatas[0].WriteQueueNums >= cfg.WriteQueueNums
+		if (i < 0 && windowed) || grown { // it stays on its groups, and keeps its queues
 			continue
 		} else if i < 0 {
 			missing = append(missing, b)
@@ -117,6 +118,9 @@ func AddTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.
 		}
 	}
 	_, err = setTopicAtAll(ctx, a, missing, cfg, true)
+	if errors.Is(err, protocol.ErrWouldReorder) { // The topic exists, and stays on its groups because it is ordered.
+		return nil
+	}
 	return err
 }
 
@@ -173,7 +177,16 @@ func checkTopic(cfg *protocol.TopicConfig) error {
 
 // SetTopicAt creates or changes a topic at one master. After a failover, it stores the new address in b.
 func SetTopicAt(ctx context.Context, a *admin.Conn, b *admin.Broker, cfg *protocol.TopicConfig) error {
-	_, err := a.ChangeMaster(ctx, b, TopicRequest(cfg))
+	return GrowTopicAt(ctx, a, b, cfg, 0)
+}
+
+// GrowTopicAt is SetTopicAt with the time for which an ordered topic settles, see protocol.SettleField. 0 selects the default.
+func GrowTopicAt(ctx context.Context, a *admin.Conn, b *admin.Broker, cfg *protocol.TopicConfig, settle time.Duration) error {
+	req := TopicRequest(cfg)
+	if settle > 0 {
+		req.Fields.Add(protocol.SettleField, settle.String())
+	}
+	_, err := a.ChangeMaster(ctx, b, req)
 	return attr.Topic.Explain(err, cfg.Attributes)
 }
 

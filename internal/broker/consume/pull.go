@@ -300,6 +300,9 @@ func (p *attempt) refuse(r *pullRefusal) {
 
 // inMemory reports whether the pull can be served without reading the disk.
 func (h *Reader) inMemory(p *attempt) bool {
+	if p.topic.Growth != nil && p.grant.BehindParent(store.QueueName{Topic: p.topic.TopicName, QueueID: p.req.QueueID}) {
+		return false
+	}
 	first, end := h.d.Store.QueueRange(p.topic.TopicName, p.req.QueueID)
 	outside := p.req.QueueOffset < first || p.req.QueueOffset >= end
 	return outside || h.d.Store.InMemory(p.topic.TopicName, p.req.QueueID, p.req.QueueOffset)

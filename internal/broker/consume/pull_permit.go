@@ -5,7 +5,10 @@ package consume
 
 // This file describes a pull to package permit, which decides what the pull may get.
 
-import "github.com/goddard-mq/goddard/internal/broker/consume/grouprate"
+import (
+	"github.com/goddard-mq/goddard/internal/broker/consume/grouprate"
+	"github.com/goddard-mq/goddard/internal/broker/consume/growth"
+)
 
 // Identity returns the client for which a proxy pulls, or otherwise the member on the connection (permit.Member).
 func (p *attempt) Identity() (clientID, addr string) {
@@ -49,4 +52,12 @@ func (p *attempt) Backlog() (grouprate.Queue, int64) {
 // Subscription returns the topic of the pull, and whether its client has to filter the messages (permit.Reader).
 func (p *attempt) Subscription() (topic string, unfiltered bool) {
 	return p.topic.TopicName, p.filter.unknown
+}
+
+// Progress returns the group of the pull, and whether its client keeps the offsets (permit.Reader).
+func (p *attempt) Progress() (name string, mode growth.Mode) {
+	if p.puller.Client != "" {
+		return p.group.GroupName, growth.Broadcasts
+	}
+	return p.group.GroupName, growth.Pulls
 }

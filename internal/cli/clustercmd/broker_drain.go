@@ -23,7 +23,7 @@ import (
 
 func NewBrokerDrain() *cobra.Command {
 	var f command.ClusterFlags
-	var undo bool
+	var undo, force bool
 	var settle command.Settling
 	cmd := &cobra.Command{
 		Use:   "drain [BROKER]",
@@ -34,6 +34,7 @@ func NewBrokerDrain() *cobra.Command {
 			"The broker keeps this state after a restart (brokerPermission=4). --undo ends it. After Ctrl-C, the\n" +
 			"broker stays read-only. Run the command again to continue waiting. Dead letters are not counted: see\n" +
 			"'goddard dlq list'.\n\n" +
+			"The command is refused while an ordered topic of the broker is in use, unless --force is given.\n\n" +
 			"With --undo, " + command.OptionalBroker,
 		Example: "  goddard broker drain broker-b\n  goddard broker drain broker-b --undo",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -59,7 +60,7 @@ func NewBrokerDrain() *cobra.Command {
 			if !undo {
 				warnOfHistory(cmd.Context(), a, masters[0])
 			}
-			err = clusteradmin.SetBrokerWritable(cmd.Context(), a, masters[0], undo)
+			err = clusteradmin.SetBrokerWritable(admin.Force(cmd.Context(), force), a, masters[0], undo)
 			if err == nil && undo {
 				return reportBroker(cmd, f.Output.Value, masters[0], "writable", "producers can write to it again")
 			}
@@ -78,6 +79,7 @@ func NewBrokerDrain() *cobra.Command {
 	f.AddWithoutBroker(cmd, "text", "json")
 	settle.AddTo(cmd)
 	cmd.Flags().BoolVar(&undo, "undo", false, "let producers write to the broker again")
+	cmd.Flags().BoolVar(&force, "force", false, "drain the broker even if that can put the messages of an ordered topic out of order")
 	return cmd
 }
 

@@ -134,7 +134,7 @@ func (f *applyFlags) define(cmd *cobra.Command, a *admin.Conn, old *clusteradmin
 		return file.Refused(refused)
 	}
 	objects := unconfirmed != nil && len(define.Objections) > 0
-	if err != nil && (!objects || !errors.Is(err, protocol.ErrWouldLose)) {
+	if err != nil && (!objects || !protocol.NeedsForce(err)) {
 		return err
 	}
 	if objects {

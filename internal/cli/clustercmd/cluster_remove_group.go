@@ -46,7 +46,7 @@ func newClusterRemoveGroup() *cobra.Command {
 			"stop on all servers. Their stores are kept: delete the directories store-GROUP when you no longer\n" +
 			"need them.\n\n" +
 			"This is refused while a topic has queues in no other group, or the group has dead letters or\n" +
-			"messages of a topic without a consumer group. Keys of ordered topics go to other queues. After\n" +
+			"messages of a topic without a consumer group, and while one of its ordered topics is in use. After\n" +
 			"Ctrl-C, run the command again, or 'goddard broker drain GROUP --undo'.",
 		Example: "  goddard cluster remove-group broker-f",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -108,6 +108,11 @@ func (r *groupRemoval) run(cmd *cobra.Command, a *admin.Conn, group string) erro
 	if r.confirm.Needed(cmd) {
 		if err := r.confirm.Ask(cmd, question); err != nil {
 			return err
+		}
+	}
+	if master, _, err := masterOfGroup(ctx, a, group); err == nil && !r.force { // drainGroup repeats this after other errors.
+		if err := clusteradmin.SetBrokerWritable(ctx, a, master, false); errors.Is(err, protocol.ErrWouldReorder) {
+			return fmt.Errorf("%w\nTo force only that, run 'goddard broker drain %s --force' first", err, group)
 		}
 	}
 	if err := clusteradmin.DropFromOrder(ctx, a, group); err != nil {

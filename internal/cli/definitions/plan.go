@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -38,10 +39,18 @@ func (f *File) Plan(d *clusteradmin.Defined) (*Plan, error) {
 	for _, s := range f.settings {
 		p.planSetting(&faults, d, s)
 	}
+	usage := usageOf(d)
 	planEntries(p, &faults, &topics, f.topics, d.Topics, d.Brokers, func(e *entry[topicConfig]) []string {
 		// Further queues would change the order of messages, and where duplicates are recognized.
 		if there := d.Topics[e.name]; len(there) > 0 {
 			return slices.Sorted(maps.Keys(there))
+		}
+		if topicadmin.IsOrdered(e.config) {
+			least := usage.Least(e.name, d.Brokers)
+			if _, open := usage[least]; open {
+				usage[least] += int64(e.config.WriteQueueNums)
+			}
+			return []string{least}
 		}
 		if protocol.DedupOf(e.config.Attributes).On() {
 			return []string{route.Home(d.Brokers, e.name)}
@@ -56,6 +65,21 @@ func (f *File) Plan(d *clusteradmin.Defined) (*Plan, error) {
 			p.Groups = append(p.Groups, protocol.GroupDefinition{Config: e.config, Brokers: brokers, All: all})
 		})
 	return p, faults.orNil()
+}
+
+// usageOf returns how many queues the broker groups of a cluster have.
+func usageOf(d *clusteradmin.Defined) topicadmin.Usage {
+	topics := map[string][]*protocol.TopicConfig{}
+	for _, places := range d.Topics {
+		for broker, c := range places {
+			topics[broker] = append(topics[broker], c)
+		}
+	}
+	usage := topicadmin.Usage{}
+	for _, broker := range d.Brokers {
+		usage.Add(broker, d.Running[broker], topics[broker])
+	}
+	return usage
 }
 
 func (p *Plan) planSetting(faults *Faults, d *clusteradmin.Defined, s setting) {

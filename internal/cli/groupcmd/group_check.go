@@ -241,6 +241,7 @@ func keepNamespace(cmd *cobra.Command, c *protocol.GroupCheck) {
 	c.Faults = slices.DeleteFunc(c.Faults, func(f protocol.GroupFault) bool { return outside(f.Group) })
 	c.Dropped = slices.DeleteFunc(c.Dropped, func(d protocol.DroppedTopic) bool { return outside(d.Group) })
 	c.Unattended = slices.DeleteFunc(c.Unattended, func(f protocol.GroupFault) bool { return outside(f.Group) })
+	c.ParentWaits = slices.DeleteFunc(c.ParentWaits, func(w protocol.ParentWait) bool { return outside(w.Group) })
 	c.Stopped = slices.DeleteFunc(c.Stopped, outside)
 	maps.DeleteFunc(c.Throttled, func(group string, _ int64) bool { return outside(group) })
 	maps.DeleteFunc(c.Paused, func(group string, _ []string) bool { return outside(group) })

@@ -21,9 +21,10 @@ import (
 
 // groupDelays is a part of the JSON forms of 'group check' and 'group describe'.
 type groupDelays struct {
-	Blocking  []blockingLine      `json:"blockingMessages,omitempty"`
-	Throttled map[string]int64    `json:"throttled,omitempty"` // messages per second, by group
-	Paused    map[string][]string `json:"paused,omitempty"`    // client ids and hosts, by group
+	Blocking    []blockingLine        `json:"blockingMessages,omitempty"`
+	Throttled   map[string]int64      `json:"throttled,omitempty"` // messages per second, by group
+	Paused      map[string][]string   `json:"paused,omitempty"`    // client ids and hosts, by group
+	ParentWaits []protocol.ParentWait `json:"parentWaits,omitempty"`
 
 	causes  []groupcause.Cause
 	reports []findings.Report
@@ -50,6 +51,7 @@ func readDelays(ctx context.Context, a *admin.Conn, t admin.Target, checks map[s
 	for _, broker := range admin.SortedKeys(checks) {
 		maps.Copy(d.Throttled, checks[broker].Throttled)
 		maps.Copy(d.Paused, checks[broker].Paused)
+		d.ParentWaits = append(d.ParentWaits, checks[broker].ParentWaits...)
 	}
 	finder := groupcause.Finder{Admin: a, Target: t}
 	d.causes, _ = finder.Causes(ctx, groupcause.FaultsIn(checks))
@@ -108,6 +110,11 @@ func (d *groupDelays) print(out io.Writer) error {
 	var text strings.Builder
 	for _, group := range admin.SortedKeys(d.Throttled) {
 		render.Fprintf(&text, "Group %s is held back by its quota of %s per second, see 'goddard quota list'.\n", group, render.Counted(d.Throttled[group], "message"))
+	}
+	for _, w := range d.ParentWaits {
+		render.Fprintf(&text, "Group %s keeps the order of topic %s, which has grown: it gets %s in %s after the earlier ones in %s.\n",
+			w.Group, w.Topic, render.Counted(w.Waiting, "message"), render.Counted(int64(len(w.Queues)), "new queue"),
+			render.Counted(int64(len(w.Parents)), "parent queue"))
 	}
 	printPaused(&text, d.Paused)
 	if len(d.Blocking) > 0 {

@@ -38,7 +38,7 @@ type Job struct {
 // IsFinal reports whether another attempt would repeat an error of Job.Run.
 func IsFinal(err error) bool {
 	_, inFile := errors.AsType[definitions.Faults](err)
-	return inFile || errors.Is(err, admin.ErrInvalid) || errors.Is(err, protocol.ErrWouldLose) || userrequest.IsRefusal(err)
+	return inFile || errors.Is(err, admin.ErrInvalid) || protocol.NeedsForce(err) || userrequest.IsRefusal(err)
 }
 
 // Run creates what is missing. It may be repeated, and several servers may run it at the same time.

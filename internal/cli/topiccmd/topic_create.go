@@ -6,6 +6,7 @@ package topiccmd
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -27,6 +28,9 @@ func newTopicCreate() *cobra.Command {
 		Long: "Create topics on all brokers of a cluster.\n\n" +
 			"If this fails at some brokers, repeat it: a topic with the same settings that never had a message is\n" +
 			"created where it is missing. For a topic with messages, use 'goddard topic expand'.\n\n" +
+			"An ordered topic (--order, or the type FIFO) is created on the broker group with the fewest queues,\n" +
+			"or on that of --broker. There it can grow without losing its order. Without --queues, it gets 8\n" +
+			"queues for each broker group of the cluster.\n\n" +
 			"A topic with --dedup-window is created on one broker group, which --broker can name: Java producers\n" +
 			"repeat a send at another group if the topic has one, and each group has its own window.",
 		Example: "  goddard topic create orders --queues 16 --retention 7d\n" +
@@ -56,6 +60,11 @@ func createTopic(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, s *
 	cfg := protocol.NewTopicConfig(topic)
 	if err := s.apply(cmd.Flags(), cfg, true); err != nil {
 		return err
+	}
+	if !slices.ContainsFunc([]string{"queues", "read-queues", "write-queues"}, cmd.Flags().Changed) {
+		if err := topicadmin.ScaleDefaultQueues(cmd.Context(), a, f.Target, cfg); err != nil {
+			return err
+		}
 	}
 	warnings := safety.TopicCreation(cmd.Context(), a, f.Target, cfg)
 	if warnings.First(safety.Unreadable) != nil {

@@ -73,6 +73,7 @@ type topicAtBroker struct {
 	Order       bool              `json:"order"`
 	Attributes  map[string]string `json:"attributes,omitempty"`
 
+	Growth    *growthState         `json:"growth,omitempty"`
 	Retention topicadmin.Retention `json:"retention,omitzero"`
 	// UnreadHours, Holds and Refused are those of protocol.LogHolds.
 	UnreadHours int64              `json:"unreadHours,omitempty"`
@@ -115,6 +116,8 @@ func describeTopic(cmd *cobra.Command, a *admin.Conn, t admin.Target, topic stri
 		}
 		if cfg := configs[q.BrokerName]; cfg != nil {
 			at.Order, at.Attributes = cfg.Order, cfg.Attributes
+			at.Growth = growthOf(cfg)
+			delete(at.Attributes, protocol.AttrGrowth)
 			at.Retention = retentions[q.BrokerName]
 		}
 		d.Brokers = append(d.Brokers, at)
@@ -216,7 +219,7 @@ func (d *topicDescription) print(cmd *cobra.Command) error {
 	} else if d.lacksQueues {
 		size += ", without the brokers that have failed"
 	}
-	if _, err := render.Fprintf(out, "Topic %s: %s\n%s\n", d.Topic, size, render.Lines(retentionLines(d.Brokers))); err != nil {
+	if _, err := render.Fprintf(out, "Topic %s: %s\n%s\n", d.Topic, size, render.Lines(retentionLines(d.Brokers)+growthLines(d.Brokers))); err != nil {
 		return err
 	}
 	if err := brokers.Print(out); err != nil {

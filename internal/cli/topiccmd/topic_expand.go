@@ -5,14 +5,17 @@ package topiccmd
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // queuesFlags holds the flags of topic expand and topic shrink.
@@ -20,12 +23,23 @@ type queuesFlags struct {
 	command.ClusterFlags
 	queues int32
 	dryRun bool
+	force  bool
 }
 
 func (f *queuesFlags) addTo(cmd *cobra.Command, usage string) {
 	f.ClusterFlags.AddTo(cmd)
 	cmd.Flags().Int32VarP(&f.queues, "queues", "q", 0, usage)
 	command.DryRunFlag(cmd, &f.dryRun)
+	cmd.Flags().BoolVar(&f.force, "force", false, "make the change even if it can put the messages of an ordered topic out of order")
+}
+
+// accept prints the warnings of a plan, or returns the one for which the brokers would refuse it.
+func (f *queuesFlags) accept(a *admin.Conn, warnings safety.Warnings) error {
+	if w := warnings.First(safety.Refused); w != nil && !f.force {
+		return fmt.Errorf("%s. To make it anyway, use --force", w)
+	}
+	warnings.Notify(a)
+	return nil
 }
 
 // report prints the changes.
@@ -40,40 +54,62 @@ func (f *queuesFlags) report(cmd *cobra.Command, done, topic string, changes []t
 
 func newTopicExpand() *cobra.Command {
 	var f queuesFlags
+	var settle time.Duration
 	cmd := &cobra.Command{
 		Use:   "expand TOPIC",
 		Short: "Add queues to a topic, also at new brokers",
 		Long: "Increase the number of queues that a topic has at each broker. Brokers of the cluster that do not\n" +
 			"have the topic get it.\n\n" +
 			"Every consumer group gets an offset in the new queues before producers can write to them, so no\n" +
-			"group misses a message. Ordered messages with the same key may go to another queue afterwards.\n\n" +
-			"A topic with a deduplication window stays on its broker groups if --queues is given without\n" +
-			"--broker.",
+			"group misses a message.\n\n" +
+			"An ordered topic on one broker group keeps its order if --queues is a multiple of its queues. The\n" +
+			"command returns at once, and the new queues take messages after --settle. Other changes of an\n" +
+			"ordered topic are refused, unless it is idle and consumed.\n\n" +
+			"An ordered topic, and one with a deduplication window, stays on its broker groups if --queues is\n" +
+			"given without --broker.",
 		Example: "  goddard topic expand orders --queues 16\n" +
 			"  goddard topic expand orders                # at new brokers only",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if _, err := protocol.ParseSettle(settle.String()); err != nil {
+				return command.Usagef("--settle: %v", err)
+			}
 			a, done, err := f.Open()
 			if err != nil {
 				return err
 			}
 			defer done()
+			if !f.dryRun && f.queues > 0 {
+				if err := awaitGrowth(cmd, a, f.Target, args[0], f.queues); err != nil {
+					return err
+				}
+			}
 			changes, warnings, err := clusteradmin.PlanExpand(cmd.Context(), a, f.Target, args[0], f.queues)
 			if err != nil {
 				return f.Explain(err)
 			}
-			warnings.Notify(a)
+			if err := f.accept(a, warnings); err != nil {
+				return err
+			}
+			if warnings.First(safety.Growth) != nil && settle <= protocol.DefaultSettle/2 {
+				a.Notice("a producer that takes longer than %s to refresh its route can break the order; clients take 30s by default", settle)
+			}
+			for i := range changes {
+				changes[i].Settle = settle
+			}
 			if f.dryRun {
 				if err := clusteradmin.CheckQueueLimit(cmd.Context(), a, args[0], changes); err != nil {
 					return f.Explain(err)
 				}
 				return f.report(cmd, "would be expanded", args[0], changes)
 			}
-			if _, err := clusteradmin.Expand(cmd.Context(), a, args[0], changes); err != nil {
+			if _, err := clusteradmin.Expand(admin.Force(cmd.Context(), f.force), a, args[0], changes); err != nil {
 				return f.Explain(err)
 			}
 			return f.report(cmd, "expanded", args[0], changes)
 		},
 	}
 	f.addTo(cmd, "new number of queues per broker (default: the highest that the topic has at any broker)")
+	cmd.Flags().DurationVar(&settle, "settle", protocol.DefaultSettle,
+		"how long the old queues of an ordered topic take all messages; must exceed the producers' pollNameServerInterval")
 	return cmd
 }

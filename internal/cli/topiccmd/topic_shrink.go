@@ -26,7 +26,8 @@ func newTopicShrink() *cobra.Command {
 			"writing to the queues with the highest numbers. The command waits until every consumer group has\n" +
 			"consumed them, and then removes them.\n\n" +
 			"After Ctrl-C, the queues remain readable. Run the command again to continue. If a group is no longer\n" +
-			"used, delete it, or let it skip the messages with 'goddard offset skip'.",
+			"used, delete it, or let it skip the messages with 'goddard offset skip'.\n\n" +
+			"An ordered topic must be idle and consumed, because its keys go to other queues.",
 		Example: "  goddard topic shrink orders --queues 4",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, done, err := f.Open()
@@ -34,12 +35,14 @@ func newTopicShrink() *cobra.Command {
 				return err
 			}
 			defer done()
-			ctx, topic := cmd.Context(), args[0]
+			ctx, topic := admin.Force(cmd.Context(), f.force), args[0]
 			changes, warnings, err := clusteradmin.PlanShrink(ctx, a, f.Target, topic, f.queues)
 			if err != nil {
 				return f.Explain(err)
 			}
-			warnings.Notify(a)
+			if err := f.accept(a, warnings); err != nil {
+				return err
+			}
 			if f.dryRun {
 				return f.report(cmd, "would be shrunk", topic, changes)
 			}

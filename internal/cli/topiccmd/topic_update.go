@@ -45,7 +45,7 @@ func newTopicUpdate() *cobra.Command {
 	f.AddTo(cmd)
 	s.addTo(cmd.Flags())
 	command.DryRunFlag(cmd, &dryRun)
-	confirm.AddForcing(cmd, "make the change even if it loses unread messages, or cannot be checked")
+	confirm.AddForcing(cmd, "make the change even if it loses unread messages or their order, or cannot be checked")
 	return cmd
 }
 

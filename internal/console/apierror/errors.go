@@ -91,7 +91,7 @@ func StatusOf(err error) int {
 		}
 	}
 	switch {
-	case errors.Is(err, protocol.ErrResendRunning), errors.Is(err, protocol.ErrWouldLose):
+	case errors.Is(err, protocol.ErrResendRunning), protocol.NeedsForce(err):
 		return http.StatusConflict
 	case errors.Is(err, admin.ErrUnknownName):
 		return http.StatusNotFound

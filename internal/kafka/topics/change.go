@@ -62,7 +62,7 @@ func finish(ctx context.Context, call *backend.Call, stored string, change func(
 	defer cancel()
 	defer call.Cluster.ForgetTopic(stored)
 	err := change(ctx, stored)
-	if errors.Is(err, protocol.ErrWouldLose) || errors.Is(err, admin.ErrInvalid) || admin.IsCode(err, protocol.InvalidParameter) {
+	if protocol.NeedsForce(err) || errors.Is(err, admin.ErrInvalid) || admin.IsCode(err, protocol.InvalidParameter) {
 		return backend.Refuse(kerr.PolicyViolation, "%v", err)
 	}
 	return err

@@ -35,6 +35,8 @@ type Route struct {
 	// Homes holds, with Dedup, the groups among which messages are divided: those that can be written, or may be when they have a
 	// master again.
 	Homes []string
+	// First is protocol.TopicRouteData.FirstQueues.
+	First int32
 }
 
 // Broker is a broker group: a master and its slaves, which share a name.
@@ -67,7 +69,7 @@ func (b Broker) equal(o Broker) bool {
 
 // New returns the route of topic from a name server's response.
 func New(topic string, data *protocol.TopicRouteData) *Route {
-	r := &Route{Topic: topic, Ordered: data.OrderTopicConf != ""}
+	r := &Route{Topic: topic, Ordered: data.OrderTopicConf != "", First: data.FirstQueues()}
 	for _, b := range data.BrokerDatas {
 		r.Brokers = append(r.Brokers, Broker{Cluster: b.Cluster, Name: b.BrokerName, Addrs: maps.Clone(b.BrokerAddrs)})
 	}

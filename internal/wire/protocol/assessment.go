@@ -5,6 +5,7 @@ package protocol
 
 import (
 	"cmp"
+	"errors"
 	"maps"
 	"slices"
 )
@@ -20,6 +21,11 @@ const ForceField = "goddardForce"
 // ErrWouldLose is the cause for which a broker refuses a change without ForceField.
 const ErrWouldLose Cause = "the change could remove unread messages"
 
+// NeedsForce reports whether a broker has refused a change that it would make with ForceField.
+func NeedsForce(err error) bool {
+	return errors.Is(err, ErrWouldLose) || errors.Is(err, ErrWouldReorder)
+}
+
 // ProposedChange is a change of broker settings, topics and consumer groups.
 type ProposedChange struct {
 	Settings map[string]string `json:"settings,omitempty"`
@@ -27,6 +33,10 @@ type ProposedChange struct {
 	Unset  []string        `json:"unset,omitempty"`
 	Topics []ProposedTopic `json:"topics,omitempty"`
 	Groups []ProposedGroup `json:"groups,omitempty"`
+	// Order asks for Assessment.Order, for which the broker may have to ask others.
+	Order bool `json:"order,omitempty"`
+	// UseOf names the topic for which Assessment.Use is wanted.
+	UseOf string `json:"useOf,omitempty"`
 }
 
 // ProposedGroup is a change of one consumer group. Its fields are like those of ProposedTopic.
@@ -49,6 +59,7 @@ type ProposedTopic struct {
 	Brokers     []string `json:"brokers,omitempty"`
 	ReadQueues  int32    `json:"readQueues"`
 	WriteQueues int32    `json:"writeQueues"`
+	Order       bool     `json:"order,omitempty"`
 	// Attributes has changes in the form of AttributeChanges. With Complete, it has all attributes instead.
 	Attributes map[string]string `json:"attributes,omitempty"`
 	Complete   bool              `json:"complete,omitempty"`
@@ -61,6 +72,7 @@ func ProposeTopic(c *TopicConfig, complete bool, brokers ...string) ProposedTopi
 		Brokers:     brokers,
 		ReadQueues:  c.ReadQueueNums,
 		WriteQueues: c.WriteQueueNums,
+		Order:       c.Order,
 		Attributes:  c.Attributes,
 		Complete:    complete,
 	}
@@ -104,6 +116,10 @@ type Assessment struct {
 	// Transactions is the number of undecided transactions that the broker would give up.
 	Transactions int64 `json:"transactions,omitempty"`
 	Stalls
+
+	// Order and Use answer the fields of ProposedChange. Use says why the topic is not idle and consumed at this broker.
+	Order *OrderVerdict `json:"order,omitempty"`
+	Use   string        `json:"use,omitempty"`
 }
 
 // Loses reports whether the change would remove unread messages or give up transactions.

@@ -27,6 +27,8 @@ type GroupCheck struct {
 	Dropped []DroppedTopic `json:"droppedTopics,omitempty"`
 	// Unattended has the messages for which nobody cares, with the kinds below. They are no faults.
 	Unattended []GroupFault `json:"unattended,omitempty"`
+	// ParentWaits has the new queues of ordered topics that groups do not get yet.
+	ParentWaits []ParentWait `json:"parentWaits,omitempty"`
 	// Stopped has the groups whose settings let them receive no messages. That is no fault.
 	Stopped []string `json:"stopped,omitempty"`
 }

@@ -166,8 +166,8 @@ func (s *Service) Reset(group, topic string, offsets map[int32]int64) error {
 				"start the members, and then reset the offsets", group, topic)
 	}
 	for _, m := range members {
-		for id, offset := range offsets {
-			s.d.Offsets.Reset(topic, m.Name, id, offset)
+		for _, id := range slices.Sorted(maps.Keys(offsets)) { // A parent goes back before its children, see package growth.
+			s.d.Offsets.Reset(topic, m.Name, id, offsets[id])
 		}
 	}
 	return nil

@@ -56,7 +56,7 @@ func (r *reconciler) releaseHold(base string) (holds bool, err error) {
 		if err != nil {
 			return false, err
 		}
-		if unread {
+		if unread || !r.ancestorsPassed(q, passed) {
 			holds = true
 		} else {
 			passed.Queues[q] = true
@@ -70,6 +70,20 @@ func (r *reconciler) releaseHold(base string) (holds bool, err error) {
 	}
 	err = r.removeHold(base, hold)
 	return r.Families().ByBase[base].Hold != 0, err
+}
+
+// ancestorsPassed reports whether all groups have reached the Hold in the queues from which a queue has taken its keys.
+func (r *reconciler) ancestorsPassed(q store.QueueName, passed split.Passed) bool {
+	t := r.d.Topics.Get(q.Topic)
+	if t == nil {
+		return true
+	}
+	for id := range t.Growth.Ancestors(q.QueueID) {
+		if !passed.Queues[store.QueueName{Topic: q.Topic, QueueID: id}] {
+			return false
+		}
+	}
+	return true
 }
 
 // readersByTopic returns the groups that have to finish their messages in each topic of a family. The base is left out

@@ -7,7 +7,7 @@
 // key. If one broker group has all n queues, and n is multiplied, the new queue q takes keys only from the queue q % n.
 // That queue is its parent, and q is a child. The ancestors of a queue are its parent and those of its parent. So the
 // order is kept if a group reads the children after the parent. The gRPC endpoint has another hash. It chooses among the
-// topic's first queues, and then among the descendants of that queue (message.QueueOfKey).
+// topic's first queues, and then among the descendants of that queue (message.GrownBucketOfKey).
 //
 // RocketMQ has no counterpart.
 //
@@ -15,7 +15,9 @@
 //
 // The only stored state is the topic's attribute protocol.AttrGrowth, which lists the growths so far. It changes in one
 // step with the number of queues, and is replicated, mirrored and backed up with the topic. Requests cannot write it.
-// Any other change of the number of writable queues removes it. It needs data format 10.
+// Any other change of the number of writable queues removes it. A definition from the controllers never takes back
+// a phase or the ends (topic.Table.Swap). The attribute needs data format 10, and protocol.MaxGrownQueues limits its size.
+// The route carries the first number of queues, so the gRPC endpoint gets that and the present number together.
 //
 // Package lossguard decides which request begins a growth, whichever tool has sent it. It refuses the other changes that
 // move keys, unless they are forced, or the topic is idle and consumed.
@@ -24,27 +26,30 @@
 //
 // The master takes a growth through three phases (Service.Run). No tool has to stay connected.
 //  1. Settling: the route has the children, but their messages are stored in the parent. Producers with the old and the
-//     new route thus write a key to the same queue. Only the master's memory has the time that has passed, so a new
-//     master begins it again.
+//     new route thus write a key to the same queue. The time counts from when a name server returns the new route, with
+//     its orderTopicConf. Only the master's memory has that time, so a new master begins it again.
 //  2. Opening: the children take their own messages, but only after this phase is on disk and at the slaves. Otherwise a
 //     crash could bring back the first phase, and the parent would get messages that are newer than those of its child.
 //  3. Done: the end of each parent is recorded. It is read after the last redirected append, so it is never too low. A
 //     master that starts in the second phase records the ends that it finds.
 //
-// The store calls Service.Place for each append. So the redirection covers all kinds of sends, and it applies to a
+// The store calls Redirector.Place for each append. So the redirection covers all kinds of sends, and it applies to a
 // transaction or a timed message when that enters its queue.
 //
 // # Reading
 //
 // A reader that wants order gets nothing from a child until it has finished each ancestor up to its recorded end
-// (Service.Waits, a rule of package permit). Nothing is remembered about that: each read compares the reader's offsets
+// (Service.Unfinished, a rule of package permit). Nothing is remembered about that: each read compares the reader's offsets
 // with the ends. So a reset makes a group wait again, and a member of a group with deliver.to=all waits by itself.
 //   - A reader wants order if its group is declared as orderly or holds locks, or if it pops in order. A restart loses the
-//     locks, so all pulls count as orderly until their clients have had the time to renew them.
+//     locks. So for 25 s after it, a group also waits if it may have push consumers, and has committed an offset in the
+//     ancestor. Tools commit none. Slaves copy locks and offsets, and apply the same rule.
 //   - Clients in the mode BROADCASTING have no offsets at the broker, and never wait.
 //   - Expired messages count as finished. So do those that the reader's filter or lane passes over, even if its client
 //     does not commit an offset behind them.
 //   - A reader without an offset in an ancestor waits until it has one, which its first pull or pop there gives it.
+//   - An end above the ancestor's present end, as after a power failure, counts as the present end.
+//   - A reader that waits is tried again after Pause. A pop of any queue passes over only the children that wait.
 //   - A cut-over of consumer lanes releases a child only after its parent (package canary).
 //
 // # Limits

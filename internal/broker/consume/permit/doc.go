@@ -12,7 +12,7 @@
 //
 // A rule about the reader as a whole belongs in Rules.Decide. A rule about single messages belongs in Grant.Read, which
 // passes over those that belong to another lane or to the base, and ends before one that only another member of the
-// group wants (package rollout).
+// group wants (package rollout). It also holds back the new queues of an ordered topic (package growth).
 //
 // The list of paused members is an attribute of the consumer group. handler/admin/pause.go changes it, and
 // table/group/pause.go leaves these members out of the group's active ones. Their pulls and pops wait, and get no

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
+	"github.com/goddard-mq/goddard/internal/broker/consume/growth"
 	"github.com/goddard-mq/goddard/internal/broker/consume/rollout"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -44,8 +45,9 @@ type Grant struct {
 	HasRate bool
 	Backlog int64
 
-	rules *Rules
-	group *group.Config
+	rules  *Rules
+	group  *group.Config
+	reader growth.Reader
 	// mismatch is nil unless the queues wait for members with other filters. unfiltered is from Reader.Subscription.
 	mismatch   *rollout.Mismatch
 	unfiltered bool
@@ -67,12 +69,16 @@ func (g *Grant) Recheck() (retryAfter time.Duration) {
 }
 
 // Read is store.Store.Read for a reader with the verdict Allowed. It passes over the messages that belong to another
-// lane or to the base, and ends before one that only another member wants. The caller keeps the sum of its reads within
-// Count.
+// lane or to the base, and ends before one that only another member wants. It returns nothing from a new queue whose
+// ancestors the reader must finish first. The caller keeps the sum of its reads within Count.
 //
 // If retryAfter is not 0, the result says that there is no new message, although there may be one. The reader should
 // be tried again after that time.
 func (g *Grant) Read(dst []byte, r *store.ReadRequest) (records []byte, res store.ReadResult, retryAfter time.Duration) {
+	if g.waitsForParent(r) {
+		first, end := g.rules.Store.QueueRange(r.Topic, r.QueueID)
+		return dst, store.ReadResult{Status: store.OffsetOverflowOne, Next: r.Offset, Min: first, Max: end}, growth.Pause
+	}
 	read := func() (res store.ReadResult) {
 		var waits bool
 		records, res, waits = g.rules.Divider.Read(g.rules.Store, dst, g.group, r)
@@ -93,9 +99,9 @@ func (g *Grant) Read(dst []byte, r *store.ReadRequest) (records []byte, res stor
 }
 
 // MayWait reports whether Read may return nothing although a queue has messages, because the queue waits for a lane,
-// for its base or for a member with another filter.
+// for its base, for its parent or for a member with another filter.
 func (g *Grant) MayWait(q store.QueueName) bool {
-	return g.rules.Divider.Holds(g.group.GroupName, q.Topic, q.QueueID) || g.mismatch.Holds(q)
+	return g.rules.Divider.Holds(g.group.GroupName, q.Topic, q.QueueID) || g.mismatch.Holds(q) || g.BehindParent(q)
 }
 
 // Delivered counts the messages that the reader has got against the rate of its group.

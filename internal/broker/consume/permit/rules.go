@@ -8,6 +8,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
 	"github.com/goddard-mq/goddard/internal/broker/consume/grouprate"
+	"github.com/goddard-mq/goddard/internal/broker/consume/growth"
 	"github.com/goddard-mq/goddard/internal/broker/consume/rollout"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -23,6 +24,8 @@ type Rules struct {
 	Divider *split.Divider // nil if there are no consumer lanes
 	// Rollouts is nil if queues never wait for members with other filters.
 	Rollouts *rollout.Service
+	// Growth is nil if new queues never wait for their parents.
+	Growth *growth.Service
 }
 
 // Member is the member of a consumer group that has sent a request.
@@ -45,11 +48,13 @@ type Reader interface {
 	// Subscription returns the topic that the reader has asked for, even if it also reads retry topics. unfiltered is
 	// true if the broker does not know the reader's filter, and leaves the filtering to the client.
 	Subscription() (topic string, unfiltered bool)
+	// Progress returns the name under which the reader's offsets are kept, and how it asks for messages.
+	Progress() (name string, mode growth.Mode)
 }
 
 // Decide returns what a reader of the group g, which wants up to want messages, may get now. It does not read the disk.
 func (r *Rules) Decide(g *group.Config, reader Reader, want int) Grant {
-	grant := Grant{rules: r, group: g}
+	grant := Grant{rules: r, group: g, reader: growth.Reader{Group: g}}
 	if IsPaused(g, reader) {
 		return grant.holdBack(Paused, pausedRecheck)
 	}
@@ -74,6 +79,7 @@ func (r *Rules) Decide(g *group.Config, reader Reader, want int) Grant {
 	topic, unfiltered := reader.Subscription()
 	grant.mismatch = r.Rollouts.Find(g, topic)
 	grant.unfiltered = unfiltered
+	grant.reader.Name, grant.reader.Mode = reader.Progress()
 	return grant
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
 	"github.com/goddard-mq/goddard/internal/broker/consume/grouprate"
+	"github.com/goddard-mq/goddard/internal/broker/consume/growth"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -33,6 +34,8 @@ type reader struct {
 func (r *reader) Identity() (clientID, addr string) { return r.id, r.addr }
 
 func (*reader) Subscription() (string, bool) { return "orders", false }
+
+func (*reader) Progress() (string, growth.Mode) { return "billing", growth.Pulls }
 
 func (r *reader) Moved() (int64, bool) {
 	r.movedCalls++

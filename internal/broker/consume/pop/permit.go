@@ -7,6 +7,7 @@ package pop
 
 import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/grouprate"
+	"github.com/goddard-mq/goddard/internal/broker/consume/growth"
 	"github.com/goddard-mq/goddard/internal/broker/consume/permit"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -58,3 +59,11 @@ func (r *reader) Backlog() (queue grouprate.Queue, messages int64) {
 
 // Subscription returns the topic of the request. A pop always carries its filter.
 func (r *reader) Subscription() (topic string, unfiltered bool) { return r.topic, false }
+
+// Progress returns the group or the member whose offsets the request uses, and whether it asks for order.
+func (r *reader) Progress() (name string, mode growth.Mode) {
+	if r.ordered {
+		return r.group, growth.PopsInOrder
+	}
+	return r.group, growth.Pops
+}

@@ -163,3 +163,5 @@ func (s *memoryStore) delivered(topic string, queueID int32) []message.Record {
 	}
 	return out
 }
+
+func (*memoryStore) StoredIn(m *store.Message) int32 { return m.QueueID }

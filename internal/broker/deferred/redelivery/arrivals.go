@@ -60,7 +60,7 @@ func (a *arrivals) has(ctx context.Context, m *store.Message, waitedAt, due int6
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	name := store.QueueName{Topic: m.Topic, QueueID: m.QueueID}
+	name := store.QueueName{Topic: m.Topic, QueueID: a.store.StoredIn(m)}
 	if waitedAt == 0 { // Every ordinary message has 0 in the field that names the record, so the id must decide.
 		found := false
 		err := a.read(ctx, a.endOf(name), since, func(r *message.Record) {

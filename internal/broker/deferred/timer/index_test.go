@@ -577,3 +577,5 @@ func TestEndOfAUnitIsLost(t *testing.T) {
 		t.Errorf("the message is not added again: %+v", s)
 	}
 }
+
+func (*fakeLog) StoredIn(m *store.Message) int32 { return m.QueueID }

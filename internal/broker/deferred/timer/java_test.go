@@ -185,3 +185,5 @@ func (f *javaFiles) checkFiles(t *testing.T, root string, readTime int64) {
 		}
 	}
 }
+
+func (*javaFiles) StoredIn(m *store.Message) int32 { return m.QueueID }

@@ -19,6 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/replica/metasync"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/namespacelimit"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/lossguard"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -112,7 +113,7 @@ func (h *DefinitionHandler) Apply(x *remoting.Exchange) (*remoting.Command, erro
 			request.Groups = append(request.Groups, protocol.ProposeGroup(g.Config, true, g.Brokers...))
 		}
 	}
-	edits := func() []metasync.Edit { return h.edits(&d, request.Forced) }
+	edits := func() []metasync.Edit { return h.edits(&d, request) }
 	change := scoped{
 		timeout: applyTimeout,
 		decide: func(ctx context.Context, _ []string, _ bool) (metasync.Decision, error) {
@@ -135,6 +136,9 @@ func (h *DefinitionHandler) Apply(x *remoting.Exchange) (*remoting.Command, erro
 		if _, err := h.Topics.Guard.Check(request); err != nil {
 			return nil, err
 		}
+		if err := h.Topics.Guard.CheckOrder(x.Context(), request, nil, true); err != nil {
+			return nil, err
+		}
 		return checked, nil
 	}
 	return h.Sharing.serve(x, change)
@@ -153,6 +157,7 @@ func (h *DefinitionHandler) check(x *remoting.Exchange, d *protocol.Definitions,
 		}
 	}
 	own := h.Topics.Config.Load().Identity.Name
+	request := &lossguard.Request{Forced: isForced(x)}
 	for _, t := range d.Topics {
 		c := t.Config
 		err := cmp.Or(protocol.CheckTopic(c.TopicName), checkFilterType(c))
@@ -160,9 +165,9 @@ func (h *DefinitionHandler) check(x *remoting.Exchange, d *protocol.Definitions,
 			err = errOwnName
 		}
 		if before := h.Topics.Topics.Get(c.TopicName); err == nil && before != nil && slices.Contains(t.Brokers, own) {
-			_, err = h.previewTopic(&before.TopicConfig, c, isForced(x))
+			_, err = h.previewTopic(&before.TopicConfig, c, request)
 		} else if err == nil && slices.Contains(t.Brokers, own) {
-			_, err = h.previewTopic(nil, c, isForced(x))
+			_, err = h.previewTopic(nil, c, request)
 		}
 		add(metadata.Topics, c.TopicName, err)
 	}
@@ -214,25 +219,25 @@ func (h *DefinitionHandler) checkLimits(topics []protocol.TopicDefinition) (refu
 }
 
 // previewTopic returns c if a topic with the settings before can get these.
-func (h *DefinitionHandler) previewTopic(before, c *protocol.TopicConfig, forced bool) (*protocol.TopicConfig, error) {
+func (h *DefinitionHandler) previewTopic(before, c *protocol.TopicConfig, r *lossguard.Request) (*protocol.TopicConfig, error) {
 	var old map[string]string
 	if before != nil {
 		old = before.Attributes
 	}
 	changes := protocol.AttributeChanges(old, c.Attributes)
 	delete(changes, "-"+protocol.AttrQueueNumbers) // The numbers are no part of a definition.
-	next, err := h.Topics.preview(before, c, changes, forced)
+	next, err := h.Topics.preview(before, c, changes, r)
 	if err != nil {
 		return nil, cmp.Or(attr.Topic.CheckAll(c.Attributes), err)
 	}
 	return next, nil
 }
 
-func (h *DefinitionHandler) edits(d *protocol.Definitions, forced bool) (edits []metasync.Edit) {
+func (h *DefinitionHandler) edits(d *protocol.Definitions, r *lossguard.Request) (edits []metasync.Edit) {
 	for _, t := range d.Topics {
 		edits = append(edits, metasync.Edit{Kind: metadata.Topics, Name: t.Config.TopicName, Groups: t.Brokers,
 			Settings: editTopic(t.Config.TopicName, func(before *protocol.TopicConfig) (*protocol.TopicConfig, error) {
-				return h.previewTopic(before, t.Config, forced)
+				return h.previewTopic(before, t.Config, r)
 			})})
 	}
 	for _, g := range d.Groups {

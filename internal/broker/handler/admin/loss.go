@@ -35,6 +35,9 @@ func PreviewChange(guard *lossguard.Guard, stalls *stallcheck.Checker) router.Ha
 		if costs.Stalls, err = stalls.Check(&change); err != nil {
 			return nil, err
 		}
+		if change.Order {
+			costs.Order = guard.JudgeOrder(x.Context(), &change, nil, false)
+		}
 		return handler.JSON(costs), nil
 	}
 }
@@ -48,7 +51,11 @@ func guarded(
 ) scoped {
 	next := change
 	next.decide = func(ctx context.Context, groups []string, all bool) (metasync.Decision, error) {
-		verdict, err := guard.CheckGroups(ctx, shared(all), groups, all)
+		request := shared(all)
+		verdict, err := guard.CheckGroups(ctx, request, groups, all)
+		if err == nil {
+			err = guard.CheckOrder(ctx, request, groups, all)
+		}
 		if err != nil {
 			return metasync.Decision{}, err
 		}
@@ -60,6 +67,9 @@ func guarded(
 	}
 	next.execute = func() (*remoting.Command, error) {
 		verdict, err := guard.Check(own)
+		if err == nil {
+			err = guard.CheckOrder(context.Background(), own, nil, false)
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -171,7 +171,8 @@ func (h *ResetHandler) resetHere(
 			}
 		}
 		h.State.NewGeneration(req.Topic, req.Group)
-		for q, offset := range offsets {
+		for _, q := range slices.Sorted(maps.Keys(offsets)) { // A parent goes back before its children, see package growth.
+			offset := offsets[q]
 			h.Offsets.Reset(req.Topic, req.Group, q, offset)
 			table[protocol.MessageQueue{BrokerName: cfg.Identity.Name, QueueID: q, Topic: req.Topic}] = offset
 		}

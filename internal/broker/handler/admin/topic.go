@@ -77,19 +77,26 @@ func (h *TopicHandler) Update(x *remoting.Exchange) (*remoting.Command, error) {
 	if err := cmp.Or(refuseOnSlave(h.Role), h.check(c.TopicName), checkFilterType(c)); err != nil {
 		return nil, err
 	}
-	forced := isForced(x)
 	h.Queues.Complete(c, isDeliberate(x))
+	request := &lossguard.Request{Forced: isForced(x)}
+	request.Topics = []protocol.ProposedTopic{protocol.ProposeTopic(c, false)}
+	request.Topics[0].Attributes = changes
+	if text := x.Request.Fields.Text(protocol.SettleField); text != "" {
+		if request.Settle, err = protocol.ParseSettle(text); err != nil {
+			return nil, protocol.Errorf(protocol.InvalidParameter, "%v", err)
+		}
+	}
 	preview := func(before *protocol.TopicConfig) (*protocol.TopicConfig, error) {
 		if req.New && before != nil {
-			return h.Topics.Preview(before, topic.KeepReadable(before, c), changes)
+			return h.Topics.Preview(before, topic.KeepReadable(before, c), request.Changes(c.TopicName, changes))
 		}
-		return h.preview(before, c, changes, forced)
+		return h.preview(before, c, changes, request)
 	}
 	change := h.Sharing.define(metadata.Topics, c.TopicName, editTopic(c.TopicName, preview), func() error {
 		if req.New {
-			return h.createLocally(c, changes)
+			return h.createLocally(c, request.Changes(c.TopicName, changes))
 		}
-		_, err := h.Topics.Update(h.Queues.Keep(h.current(c.TopicName), c, changes, forced))
+		_, err := h.Topics.Update(h.Queues.Keep(h.current(c.TopicName), c, request.Changes(c.TopicName, changes), request.Forced))
 		if err == nil {
 			h.Queues.Settle(c.TopicName)
 		}
@@ -97,9 +104,6 @@ func (h *TopicHandler) Update(x *remoting.Exchange) (*remoting.Command, error) {
 	})
 	change.await = h.settling(change.await, c.TopicName)
 	change.contended = h.Limits.NeedsDecision(c)
-	request := &lossguard.Request{Forced: forced}
-	request.Topics = []protocol.ProposedTopic{protocol.ProposeTopic(c, false)}
-	request.Topics[0].Attributes = changes
 	return h.Sharing.serve(x, guarded(h.Guard, change, request, always(request)))
 }
 
@@ -131,9 +135,9 @@ func (h *TopicHandler) current(name string) *protocol.TopicConfig {
 
 // preview is topic.Table.Preview for a request, whose removed queues may have to stay readable.
 func (h *TopicHandler) preview(
-	before, c *protocol.TopicConfig, changes topic.Changes, forced bool,
+	before, c *protocol.TopicConfig, changes topic.Changes, r *lossguard.Request,
 ) (*protocol.TopicConfig, error) {
-	c, changes = h.Queues.Keep(before, c, changes, forced)
+	c, changes = h.Queues.Keep(before, c, r.Changes(c.TopicName, changes), r.Forced)
 	return h.Topics.Preview(before, c, changes)
 }
 
@@ -191,17 +195,17 @@ func (h *TopicHandler) UpdateList(x *remoting.Exchange) (*remoting.Command, erro
 		request.Topics = append(request.Topics, protocol.ProposeTopic(c, false))
 	}
 	change := scoped{execute: func() (*remoting.Command, error) {
-		return h.Sharing.reported(h.updateList(req.TopicConfigList, request.Forced))
+		return h.Sharing.reported(h.updateList(req.TopicConfigList, request))
 	}}
 	return guarded(h.Guard, change, request, always(request)).execute()
 }
 
 // updateList changes topics whose attributes are changes.
-func (h *TopicHandler) updateList(list []*protocol.TopicConfig, forced bool) error {
+func (h *TopicHandler) updateList(list []*protocol.TopicConfig, r *lossguard.Request) error {
 	kept := make([]*protocol.TopicConfig, len(list))
 	names := make([]string, len(list))
 	for i, c := range list {
-		next, changes := h.Queues.Keep(h.current(c.TopicName), c, c.Attributes, forced)
+		next, changes := h.Queues.Keep(h.current(c.TopicName), c, r.Changes(c.TopicName, c.Attributes), r.Forced)
 		kept[i] = next.Clone()
 		kept[i].Attributes = changes
 		names[i] = c.TopicName

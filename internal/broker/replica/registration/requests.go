@@ -207,7 +207,7 @@ func (r *Registrar) topicsOf(broker *Broker, u update) (version protocol.DataVer
 			limited.Perm &= broker.Perm
 			c = &limited
 		}
-		if flags := t.Dedup.RouteFlags(c.TopicSysFlag); flags != c.TopicSysFlag {
+		if flags := t.Growth.RouteFlags(t.Dedup.RouteFlags(c.TopicSysFlag)); flags != c.TopicSysFlag {
 			flagged := *c
 			flagged.TopicSysFlag = flags
 			c = &flagged

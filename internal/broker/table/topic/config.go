@@ -21,6 +21,7 @@ type Config struct {
 	MessageType   MessageType
 	Reserved      time.Duration // retention time of the messages (attribute reserve.time, hours); 0: that of the broker
 	Dedup         protocol.Dedup
+	Growth        protocol.Growth
 	Traced        bool // the broker records the deliveries to POP consumers (attribute trace)
 
 	// Since is the end of the log, a physical offset, when the topic was created. Older messages with this topic name belong to
@@ -75,6 +76,7 @@ func newConfig(c *protocol.TopicConfig) *Config {
 		MessageType:   MessageType(attribute(c, attrMessageType)),
 		Reserved:      reserved(c),
 		Dedup:         dedup(c),
+		Growth:        protocol.GrowthOf(c.Attributes),
 		Traced:        c.Attributes[attrTrace] == "true",
 	}
 }

@@ -30,7 +30,7 @@ func (t *Table) SwapLocally(list []Replacement) error {
 	var last uint64
 	var changed []string
 	for _, r := range list {
-		next := newConfig(keepNumbers(r.Old, r.New))
+		next := newConfig(keepGrowth(r.Old, keepNumbers(r.Old, r.New)))
 		t.mu.Lock()
 		if err := t.awaitNameLocked(next.TopicName); err != nil {
 			refusal = err

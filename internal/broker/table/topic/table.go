@@ -348,14 +348,14 @@ func (t *Table) updated(
 			c.TopicName, c.ReadQueueNums, c.WriteQueueNums, protocol.MaxQueues)
 	}
 	next = c.Clone()
-	next.Attributes, err = changes.apply(attributesOf(before), before == nil)
+	next.Attributes, err = changes.Growing(0).apply(attributesOf(before), before == nil)
 	if err == nil {
 		err = cmp.Or(checkCompaction(attributesOf(before), next.Attributes), checkTieredTimes(next))
 	}
 	if err != nil {
 		return nil, &protocol.Error{Code: protocol.SystemError, Remark: err.Error()}
 	}
-	if err := t.checkNumbersKept(before, next); err != nil {
+	if err := cmp.Or(t.checkNumbersKept(before, next), updateGrowth(before, next, changes)); err != nil {
 		return nil, err
 	}
 	return next, nil

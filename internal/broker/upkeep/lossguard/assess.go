@@ -24,6 +24,9 @@ func (g *Guard) Assess(change *protocol.ProposedChange) (*protocol.Assessment, e
 		return nil, err
 	}
 	a := &protocol.Assessment{Guarded: g.d.Refuses(), Lowered: p.lowered}
+	if change.UseOf != "" {
+		a.Use = g.use(change.UseOf)
+	}
 	if len(p.lowered) == 0 {
 		return a, nil
 	}

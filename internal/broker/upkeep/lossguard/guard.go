@@ -47,6 +47,10 @@ type Deps struct {
 	UnreadOfExpired func(group string, away time.Duration) int64
 	// Undecided returns the number of pending transactions that began before a time in Unix milliseconds.
 	Undecided func(beforeMs int64) int64
+	// AllowGrowth returns an error if topics cannot get protocol.AttrGrowth yet. It may block.
+	AllowGrowth func() error
+	// Writable reports whether the settings of this broker let producers write to it.
+	Writable func() bool
 }
 
 // Guard refuses lossy changes. All methods may be called concurrently.
@@ -63,6 +67,10 @@ type Request struct {
 	Unsets []string
 	// Command is the command that repeats the request, without the flag --force. If it is "", it follows from the change.
 	Command string
+	// Settle is the protocol.GrowthStep.Settle of the growths that the request begins. 0 selects the default.
+	Settle time.Duration
+
+	growing []string // is set by Guard.CheckOrder
 }
 
 // Verdict is the result of a check that has passed.

@@ -16,6 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/transport/response"
+	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -23,6 +24,8 @@ import (
 const (
 	// peerTimeout limits the wait for all peers together. It leaves time for the decision before a tool gives up.
 	peerTimeout = 2 * time.Second
+	// routeTimeout limits the wait for a route. It is short, because a new topic need not wait for a name server.
+	routeTimeout = time.Second
 	// maxCalls is the number of peers that are asked at once.
 	maxCalls = 16
 )
@@ -35,6 +38,8 @@ type Peers struct {
 	Masters func(ctx context.Context) (map[string]string, error)
 	// Leads reports whether this broker is the master of its group.
 	Leads func() bool
+	// Route returns the route of a topic, or nil if the broker has no name server.
+	Route func(ctx context.Context, topic string) (*protocol.TopicRouteData, error)
 }
 
 // assessGroups returns the costs of a change at some broker groups, or at all. unknown has a sentence for each group that
@@ -114,6 +119,47 @@ func (p Peers) topicsOf(broker string) func(topic string) *protocol.TopicConfig 
 	}
 }
 
+// addRouted adds to the settings of a topic, by broker group, those at the further groups in its route. own is the group
+// of this broker. After an error, some may be missing.
+func (p Peers) addRouted(ctx context.Context, name, own string, places map[string]*protocol.TopicConfig) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, routeTimeout)
+	defer cancel()
+	data, err := p.Route(ctx, name)
+	if protocol.CodeOf(err) == protocol.TopicNotExist {
+		return nil
+	}
+	if err != nil || data == nil {
+		return err
+	}
+	for _, b := range data.BrokerDatas {
+		if b.BrokerName == own || places[b.BrokerName] != nil {
+			continue
+		}
+		switch c, failure := p.topicAt(ctx, b.Master(), name); {
+		case failure == nil:
+			places[b.BrokerName] = c
+		case protocol.CodeOf(failure) != protocol.TopicNotExist:
+			err = fmt.Errorf("%s: %w", b.BrokerName, failure)
+		}
+	}
+	return err
+}
+
+func (p Peers) topicAt(ctx context.Context, addr, name string) (*protocol.TopicConfig, error) {
+	if addr == "" {
+		return nil, errNoMaster
+	}
+	req := &remoting.Command{Code: protocol.GetTopicConfig, Header: header.Of(&protocol.TopicHeader{Topic: name})}
+	resp, err := response.Check(p.Client.Call(ctx, addr, req))
+	if err != nil {
+		return nil, err
+	}
+	c := new(protocol.TopicConfigAndMapping)
+	return &c.TopicConfig, javajson.Unmarshal(resp.Body, c)
+}
+
+var errNoMaster = errors.New("the broker group has no master")
+
 // askAll returns an assessment or an error for each broker group.
 func (p Peers) askAll(
 	ctx context.Context, groups []string, change *protocol.ProposedChange,
@@ -140,7 +186,7 @@ func (p Peers) askAll(
 
 func (p Peers) ask(ctx context.Context, addr string, body []byte) (*protocol.Assessment, error) {
 	if addr == "" {
-		return nil, errors.New("the broker group has no master")
+		return nil, errNoMaster
 	}
 	resp, err := response.Check(p.Client.Call(ctx, addr, &remoting.Command{Code: protocol.PreviewChange, Body: body}))
 	if err != nil {

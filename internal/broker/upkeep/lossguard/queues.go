@@ -60,13 +60,19 @@ func NewQueues(d QueuesDeps) *Queues {
 
 // Complete corrects the settings in a request for a topic, where they follow from a client's defaults and nobody means
 // them. Each queue for writing becomes readable. RocketMQ's tools and clients send order=false unless they are told
-// otherwise, so only Goddard's own tools, and forced requests, are deliberate and can end the order.
+// otherwise, so only Goddard's own tools, and forced requests, are deliberate and can end the order. Nor can the others
+// undo a growth, because an application may create its topic with the first number of queues at each start.
 func (q *Queues) Complete(c *protocol.TopicConfig, deliberate bool) {
+	before := q.d.Topics.Get(c.TopicName)
+	if before != nil && before.Growth != nil && c.WriteQueueNums < before.WriteQueueNums && !deliberate {
+		c.ReadQueueNums, c.WriteQueueNums = before.ReadQueueNums, before.WriteQueueNums
+		q.d.Logger.Info("topic keeps the queues to which it has grown; to remove some, run 'goddard topic shrink'", "topic", c.TopicName)
+	}
 	if !q.d.Refuses() {
 		return
 	}
 	c.ReadQueueNums = max(c.ReadQueueNums, c.WriteQueueNums)
-	if before := q.d.Topics.Get(c.TopicName); before != nil && before.Order && !c.Order && !deliberate {
+	if before != nil && before.Order && !c.Order && !deliberate {
 		c.Order = true
 		q.d.Logger.Info("topic stays ordered; to end that, run 'goddard topic update "+c.TopicName+" --order=false'", "topic", c.TopicName)
 	}

@@ -77,8 +77,9 @@ type Checker struct {
 	// unfinished is pass.unfinished of the last check.
 	unfinished []protocol.GroupFault
 
-	checking vsync.Mutex // held during a check; locked before mu. Guards the fields below
-	round    uint64      // number of the current check
+	checking vsync.Mutex           // held during a check; locked before mu. Guards the fields below
+	waits    []protocol.ParentWait // is pass.parentWaits of the last check
+	round    uint64                // number of the current check
 	groups   map[string]*groupState
 	heads    map[headKey]time.Time // since when each has locked its queue or key
 }
@@ -154,6 +155,7 @@ func (c *Checker) Check(now time.Time) {
 			delete(c.groups, name)
 		}
 	}
+	c.waits = p.parentWaits
 	c.publish(p)
 }
 
@@ -231,7 +233,12 @@ func (c *Checker) Faults(group string) protocol.GroupCheck {
 		case len(result.Faults) == MaxShown:
 			result.More++
 		default:
-			result.Faults = append(result.Faults, *f)
+			result.Faults = append(result.Faults, withChildren(*f, c.waits))
+		}
+	}
+	for _, w := range c.waits {
+		if (group == "" || w.Group == group) && len(result.ParentWaits) < MaxShown {
+			result.ParentWaits = append(result.ParentWaits, w)
 		}
 	}
 	for _, f := range c.unfinished {

@@ -85,7 +85,7 @@ const conn1, conn2 = 11, 12
 func aGroup() *Group {
 	return &Group{
 		Name: "G", Members: []Member{{"c1", conn1}, {"c2", conn2}}, CheckProgress: true,
-		Topics:    []Topic{{"T", []Queue{{0, 10, 4, true, 0, 0, 10}, {0, 10, 10, true, 0, 0, 10}}}},
+		Topics:    []Topic{{"T", []Queue{{0, 10, 4, true, 0, 0, 10, nil}, {0, 10, 10, true, 0, 0, 10, nil}}}},
 		LockOwner: func(_, _ string, _ int32) string { return "" },
 	}
 }

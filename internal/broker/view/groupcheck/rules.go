@@ -20,7 +20,8 @@ type pass struct {
 	now    time.Time
 	found  map[key]*protocol.GroupFault
 	// unfinished has the results of checkInFlight.
-	unfinished []protocol.GroupFault
+	unfinished  []protocol.GroupFault
+	parentWaits []protocol.ParentWait
 }
 
 func (p *pass) checkGroup(g *Group) {
@@ -160,6 +161,7 @@ func (m *Mismatch) effect(g *Group) string {
 
 func (p *pass) checkTopic(g *Group, s *groupState, t *Topic) {
 	p.checkBeyondEnd(g, t)
+	p.noteParents(g, t)
 	if !slices.ContainsFunc(t.Queues, func(q Queue) bool { return q.waiting() > 0 }) {
 		return // checkGroup then removes the state of the topic
 	}
@@ -183,7 +185,7 @@ func (p *pass) checkTopic(g *Group, s *groupState, t *Topic) {
 		if q.HasCommitted {
 			committed = q.Committed
 		}
-		if q.waiting() == 0 || committed != at.committed {
+		if q.waiting() == 0 || committed != at.committed || len(q.Parents) > 0 {
 			at.committed, at.since = committed, p.now.UnixNano()
 			continue
 		}

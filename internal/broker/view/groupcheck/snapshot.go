@@ -63,6 +63,8 @@ type Queue struct {
 	PulledAt     int64  // time of the group's last pull, ns since 1970; 0: none since the broker started
 	PulledBy     uint64 // connection id of that pull
 	Pulled       int64  // offset behind the messages that the group has received, if PulledAt is not 0
+	// Parents has the queues that the group must finish before it gets the messages of this one.
+	Parents []int32
 }
 
 // waiting returns the number of messages that the group has not consumed.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/consume/growth"
 	"github.com/goddard-mq/goddard/internal/broker/consume/readers"
 	"github.com/goddard-mq/goddard/internal/broker/consume/rollout"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
@@ -36,6 +37,7 @@ type Tables struct {
 	// CheckFilter returns why the broker refuses the filter of a subscription, or nil.
 	CheckFilter func(*protocol.SubscriptionData) error
 	Rollouts    *rollout.Service // may be nil
+	Growth      *growth.Service  // may be nil
 	// Reserved reports whether the name of a missing group belongs to a lane.
 	Reserved func(group string) bool
 	// Assignee returns the member of a coordinated group to which a queue is assigned, or "". It may be nil.
@@ -123,6 +125,9 @@ func (r *reader) read(c *group.Consumers) {
 			g.Popped = append(g.Popped, name)
 		}
 		g.Topics = append(g.Topics, Topic{Name: name, Queues: r.readQueues(c.Group, t)})
+		if t.Growth != nil {
+			r.markParents(settings, &g.Topics[len(g.Topics)-1], slices.Contains(g.Popped, name))
+		}
 	}
 	if g.PullMode {
 		r.readFormerRetries(c)

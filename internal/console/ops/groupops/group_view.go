@@ -31,23 +31,24 @@ type groupQuery struct {
 // GroupPage shows why a group is behind: where messages wait, who should consume them, and what that member does.
 type GroupPage struct {
 	GroupRow
-	Range     string          `json:"range" doc:"length of the period that the charts cover"`
-	Charts    []display.Chart `json:"charts" doc:"charts of the group's lag, its consumption rate, and the age of its oldest unread message"`
-	Model     string          `json:"messageModel,omitempty" enum:"CLUSTERING|BROADCASTING" doc:"whether the members share the messages (CLUSTERING) or each member gets all messages (BROADCASTING); absent if no member is connected"`
-	Reasons   []api.Problem   `json:"reasons" doc:"possible reasons why the group is behind, the most likely first"`
-	Blocked   []blockedQueue  `json:"blockedQueues" doc:"queues in which the group does not get past a message; at most 20"`
-	Stacks    []handlerStacks `json:"handlerStacks,omitempty" doc:"where the handlers of stuck members are; absent if no such member reports its threads"`
-	Matching  *int64          `json:"matchingMessages,omitempty" doc:"estimated number of unread messages that match the group's filters; absent if the brokers know of no filter"`
-	Queues    []groupQueue    `json:"queues" doc:"progress of the group in each queue, the largest lag first"`
-	Consumers []memberRow     `json:"consumers" doc:"connected members of the group"`
-	Differ    bool            `json:"subscriptionsDiffer" doc:"true if the members have different subscriptions, which can lose messages"`
-	Retries   int32           `json:"retries" doc:"maximum number of times that a failed message is delivered again before it becomes a dead letter; classic push consumers use their own maxReconsumeTimes instead"`
-	Enabled   bool            `json:"enabled" doc:"false if consumption is disabled in the settings of the group"`
-	OrderBy   string          `json:"orderBy,omitempty" enum:"queue|key" doc:"whether an unacknowledged message holds back its whole queue or only messages with the same key; present only for ordered groups"`
-	Resets    []*watch.Reset  `json:"resets" doc:"the last offset reset in each topic, the newest first; only resets made through this console since it started"`
-	Throttled int64           `json:"throttledAt,omitempty" doc:"quota of the group, in messages per second; present only while the quota slows the group down"`
-	Lanes     []LaneRow       `json:"lanes,omitempty" doc:"state at each broker of the lanes of the group, or of the group itself if it is a lane; absent without lanes"`
-	Sides     []SideRow       `json:"sides,omitempty" doc:"the base group and then each of its lanes, summed over all brokers; absent without lanes"`
+	Range         string          `json:"range" doc:"length of the period that the charts cover"`
+	Charts        []display.Chart `json:"charts" doc:"charts of the group's lag, its consumption rate, and the age of its oldest unread message"`
+	Model         string          `json:"messageModel,omitempty" enum:"CLUSTERING|BROADCASTING" doc:"whether the members share the messages (CLUSTERING) or each member gets all messages (BROADCASTING); absent if no member is connected"`
+	Reasons       []api.Problem   `json:"reasons" doc:"possible reasons why the group is behind, the most likely first"`
+	Blocked       []blockedQueue  `json:"blockedQueues" doc:"queues in which the group does not get past a message; at most 20"`
+	Stacks        []handlerStacks `json:"handlerStacks,omitempty" doc:"where the handlers of stuck members are; absent if no such member reports its threads"`
+	Matching      *int64          `json:"matchingMessages,omitempty" doc:"estimated number of unread messages that match the group's filters; absent if the brokers know of no filter"`
+	Queues        []groupQueue    `json:"queues" doc:"progress of the group in each queue, the largest lag first"`
+	Consumers     []memberRow     `json:"consumers" doc:"connected members of the group"`
+	Differ        bool            `json:"subscriptionsDiffer" doc:"true if the members have different subscriptions, which can lose messages"`
+	Retries       int32           `json:"retries" doc:"maximum number of times that a failed message is delivered again before it becomes a dead letter; classic push consumers use their own maxReconsumeTimes instead"`
+	Enabled       bool            `json:"enabled" doc:"false if consumption is disabled in the settings of the group"`
+	OrderBy       string          `json:"orderBy,omitempty" enum:"queue|key" doc:"whether an unacknowledged message holds back its whole queue or only messages with the same key; present only for ordered groups"`
+	Resets        []*watch.Reset  `json:"resets" doc:"the last offset reset in each topic, the newest first; only resets made through this console since it started"`
+	Throttled     int64           `json:"throttledAt,omitempty" doc:"quota of the group, in messages per second; present only while the quota slows the group down"`
+	BehindParents int64           `json:"waitingForParents,omitempty" doc:"messages in the new queues of ordered topics that wait until the group has finished the earlier queues"`
+	Lanes         []LaneRow       `json:"lanes,omitempty" doc:"state at each broker of the lanes of the group, or of the group itself if it is a lane; absent without lanes"`
+	Sides         []SideRow       `json:"sides,omitempty" doc:"the base group and then each of its lanes, summed over all brokers; absent without lanes"`
 
 	Paused []string `json:"pausedMembers" doc:"client ids and hosts that are paused, also if no such member is connected"`
 	ToAll  bool     `json:"deliversToAll" doc:"true if the group has the attribute deliver.to=all, so that each member gets every message"`
@@ -156,6 +157,9 @@ func ShowGroup(ctx context.Context, c *api.Call, in *groupQuery) (*GroupPage, er
 	}
 	for _, check := range checks {
 		p.Throttled = max(p.Throttled, check.Throttled[p.Name])
+		for _, w := range check.ParentWaits {
+			p.BehindParents += w.Waiting
+		}
 	}
 	causes := p.findCauses(ctx, c, consumers, checks)
 	if p.olderThanReset() {
@@ -329,6 +333,9 @@ func (p *GroupPage) explain(c *api.Call, causes []groupcause.Cause, pops bool) {
 	}
 	if p.Throttled > 0 {
 		p.Reasons = append(p.Reasons, api.Problem{Level: api.LevelWarning, Text: c.Say("The group is held back by its quota of %d messages per second. More members do not help.", p.Throttled), Path: "/quotas"})
+	}
+	if p.BehindParents > 0 {
+		add(api.LevelWarning, "An ordered topic has grown. Messages in its new queues that wait for the earlier queues: %d.", p.BehindParents)
 	}
 	older := p.olderThanReset()
 	if older {

@@ -150,7 +150,14 @@ type TopicPage struct {
 	Attributes map[string]string `json:"attributes,omitempty" doc:"attributes of the topic, such as message.type, by name; absent if there are none"`
 	Dedup      []DedupRow        `json:"deduplication,omitempty" doc:"deduplication window at each broker; absent if the topic has no window"`
 	Holds      []holdRow         `json:"holds,omitempty" doc:"groups whose unread messages of the topic retention keeps; absent if there are none"`
+	Growth     *growthRow        `json:"growth,omitempty" doc:"latest growth of an ordered topic; absent if its queues were never multiplied"`
 	RefusedAt  []string          `json:"refusedAt,omitempty" doc:"brokers that refuse sends to the topic, because its unread messages fill the disk"`
+}
+
+type growthRow struct {
+	From int32 `json:"from" doc:"number of queues before the growth"`
+	To   int32 `json:"to" doc:"number of queues after the growth"`
+	Done bool  `json:"done" doc:"false while the old queues still take all messages"`
 }
 
 type queueRow struct {
@@ -277,6 +284,10 @@ func ShowTopic(ctx context.Context, c *api.Call, in *topicQuery) (*TopicPage, er
 		if holds[broker].Refused {
 			p.RefusedAt = append(p.RefusedAt, broker)
 		}
+		if g := protocol.GrowthOf(t.Attributes); g != nil {
+			p.Growth = &growthRow{From: g.Last().From, To: t.WriteQueueNums, Done: !g.Unfinished()}
+			delete(t.Attributes, protocol.AttrGrowth)
+		}
 		p.Attributes = t.Attributes
 	}
 	if p.Dedup, err = dedupRows(ctx, c, in.Topic, configs); err != nil {
@@ -327,8 +338,8 @@ func storedSince(ctx context.Context, c *api.Call, queues map[protocol.MessageQu
 
 type topicInput struct {
 	Name   string `json:"name" need:"true" doc:"name of the new topic; it can contain letters, digits and the characters _ - % |"`
-	Queues int32  `json:"queues" doc:"number of queues at each broker; default: 8"`
-	Broker string `json:"broker" doc:"name of the only broker that gets the topic; default: all brokers of the cluster"`
+	Queues int32  `json:"queues" doc:"number of queues at each broker; default: 8, and for the type FIFO 8 times the number of brokers"`
+	Broker string `json:"broker" doc:"name of the only broker that gets the topic; default: all brokers of the cluster, and for the type FIFO the least used one"`
 	Type   string `json:"type" enum:"NORMAL|FIFO|DELAY|TRANSACTION" doc:"type of messages that the topic accepts from RocketMQ 5 clients; default: any type"`
 	Dedup  int32  `json:"dedupSeconds" doc:"length of the deduplication window, in seconds, at most 604800; a topic with a window is created at only one broker; default: no deduplication"`
 	By     string `json:"dedupBy" enum:"id|key" doc:"whether duplicates are recognized by message id or by key; ignored without dedupSeconds; default: id"`
@@ -361,6 +372,11 @@ func CreateTopic(ctx context.Context, c *api.Call, in *topicInput) (*api.DoneWar
 			return nil, err
 		}
 		maps.Copy(cfg.Attributes, dedupAttributes(window))
+	}
+	if in.Queues == 0 {
+		if err := topicadmin.ScaleDefaultQueues(ctx, c.Admin, target, cfg); err != nil {
+			return nil, err
+		}
 	}
 	warnings := safety.TopicCreation(ctx, c.Admin, target, cfg)
 	_, err := topicadmin.CreateTopic(ctx, c.Admin, target, cfg)

@@ -1,0 +1,248 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package lossguard
+
+// The changes that move the keys of an ordered topic to other queues.
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/broker/table/topic"
+	"github.com/goddard-mq/goddard/internal/wire/attr"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+const (
+	// idleAfter is for how long an ordered topic must have had no message before its keys may move.
+	idleAfter = 10 * time.Second
+	// permissionSetting closes a broker group for sends.
+	permissionSetting = "brokerPermission"
+	// stopProducers is the way to move keys safely.
+	stopProducers = "stop the producers, wait until the groups have consumed the topic, and repeat the change"
+)
+
+// CheckOrder checks what a request does to ordered topics, and notes in r which of them grow. The request is for some
+// broker groups, for all of them, or without either for this one. A refusal has the cause protocol.ErrWouldReorder.
+func (g *Guard) CheckOrder(ctx context.Context, r *Request, groups []string, all bool) error {
+	verdict := g.JudgeOrder(ctx, &r.ProposedChange, groups, all)
+	r.growing = verdict.Grows
+	if verdict.Refusal == "" || r.Forced {
+		return nil
+	}
+	return protocol.Errorf(protocol.SystemError, "%s: %s. Otherwise the change must be forced",
+		protocol.ErrWouldReorder, verdict.Refusal)
+}
+
+// Changes returns the changes of a topic's attributes, with the growth that CheckOrder has found.
+func (r *Request) Changes(name string, requested topic.Changes) topic.Changes {
+	if slices.Contains(r.growing, name) {
+		return requested.Growing(cmp.Or(r.Settle, protocol.DefaultSettle))
+	}
+	return requested.Growing(0)
+}
+
+// JudgeOrder is like CheckOrder, but changes nothing. It may ask other brokers.
+func (g *Guard) JudgeOrder(ctx context.Context, change *protocol.ProposedChange, groups []string, all bool) *protocol.OrderVerdict {
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	if all {
+		groups = slices.Collect(maps.Keys(g.d.Peers.Metadata.BrokerGroups()))
+	} else if len(groups) == 0 {
+		groups = []string{g.d.Broker}
+	}
+	verdict := new(protocol.OrderVerdict)
+	byName := map[string]map[string]*protocol.ProposedTopic{} // and by broker group
+	for i := range change.Topics {
+		t := &change.Topics[i]
+		at := t.Brokers
+		if len(at) == 0 {
+			at = groups
+		}
+		if byName[t.Name] == nil {
+			byName[t.Name] = map[string]*protocol.ProposedTopic{}
+		}
+		for _, group := range at {
+			byName[t.Name][group] = t
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		grows, refusal := g.judgeTopic(ctx, name, byName[name])
+		if grows {
+			verdict.Grows = append(verdict.Grows, name)
+		}
+		verdict.Refusal = cmp.Or(verdict.Refusal, refusal)
+	}
+	if !all && slices.Contains(groups, g.d.Broker) {
+		verdict.Refusal = cmp.Or(verdict.Refusal, g.judgeDrain(ctx, change.Settings[permissionSetting]))
+	}
+	if !g.d.Refuses() {
+		verdict.Refusal = ""
+	}
+	return verdict
+}
+
+func isOrdered(c *protocol.TopicConfig) bool {
+	return c != nil && attr.DependsOnKeyPlaces(c, attr.KeyUse{}) == attr.KeysOrdered
+}
+
+// movesKeys reports whether a change gives producers other queues at a broker group. before is nil if that lacks the topic.
+// A queue of a numbered topic counts as soon as it is readable, because it can never be removed again.
+func movesKeys(before *protocol.TopicConfig, t *protocol.ProposedTopic) bool {
+	return before == nil || t.WriteQueues != before.WriteQueueNums ||
+		(protocol.IsNumbered(before.Attributes) && t.ReadQueues > before.ReadQueueNums)
+}
+
+// judgeTopic reports whether the changes of a topic, by broker group, are a growth, and why they are refused.
+func (g *Guard) judgeTopic(ctx context.Context, name string, changes map[string]*protocol.ProposedTopic) (grows bool, refusal string) {
+	places := g.knownPlaces(name)
+	maps.DeleteFunc(changes, func(group string, t *protocol.ProposedTopic) bool { return !movesKeys(places[group], t) })
+	hasOrder := func() bool { return slices.ContainsFunc(slices.Collect(maps.Values(places)), isOrdered) }
+	// Without controllers, only the route shows whether a topic that is new here exists elsewhere.
+	mayExist := len(places) == 0 && !g.d.Peers.Metadata.Shared()
+	if len(changes) == 0 || !(hasOrder() || mayExist) {
+		return false, ""
+	}
+	unknown := g.d.Peers.addRouted(ctx, name, g.d.Broker, places)
+	maps.DeleteFunc(changes, func(group string, t *protocol.ProposedTopic) bool { return !movesKeys(places[group], t) })
+	if len(changes) == 0 || !hasOrder() {
+		return false, ""
+	}
+	obstacle := "it is on several broker groups"
+	for _, group := range slices.Sorted(maps.Keys(changes)) {
+		before, t := places[group], changes[group]
+		after := changed(before, t)
+		after.Order = t.Order
+		switch {
+		case before == nil && !isOrdered(after): // An application creates its topic on all brokers at each start.
+			return false, fmt.Sprintf("topic %s is ordered, and %s would get it without order. "+
+				"To give it more queues, run 'goddard topic expand %[1]s --queues NUMBER'", name, group)
+		case before == nil:
+			obstacle = group + " does not have it yet"
+		case len(places) > 1 || len(changes) > 1:
+		case protocol.GrowthOf(before.Attributes).Unfinished() && protocol.Multiplies(before.WriteQueueNums, t.WriteQueues):
+			return false, fmt.Sprintf("topic %s is still growing to %d queues. Repeat the change when "+
+				"'goddard topic describe %[1]s' shows that it has grown", name, before.WriteQueueNums)
+		default:
+			obstacle = g.obstacle(before, t)
+		}
+	}
+	if unknown != nil {
+		return obstacle == "", fmt.Sprintf("topic %s is ordered, and its other broker groups cannot be checked now (%v)", name, unknown)
+	}
+	if obstacle == "" {
+		return true, ""
+	}
+	if use := g.useAt(ctx, name, places); use != "" {
+		return false, fmt.Sprintf("topic %s is ordered, its keys would go to other queues, and %s. "+
+			"The brokers cannot keep the order, because %s. Instead, %s", name, use, obstacle, stopProducers)
+	}
+	return false, ""
+}
+
+// obstacle returns why a change of a topic that is on one broker group is no growth, or "".
+func (g *Guard) obstacle(before *protocol.TopicConfig, t *protocol.ProposedTopic) string {
+	kind := topic.MessageType(strings.ToUpper(before.Attributes["message.type"]))
+	from := before.WriteQueueNums
+	switch {
+	case protocol.IsNumbered(before.Attributes):
+		return "Kafka's clients use it"
+	case protocol.IsCompacted(before.Attributes):
+		return "it is compacted"
+	case kind == topic.Lite || kind == topic.Priority:
+		return "it has the type " + string(kind)
+	case !protocol.Multiplies(from, t.WriteQueues):
+		return fmt.Sprintf("%d is no larger multiple of its %d queues, such as %d", t.WriteQueues, from, 2*from)
+	case t.WriteQueues > protocol.MaxGrownQueues:
+		return fmt.Sprintf("it would have more than %d queues", protocol.MaxGrownQueues)
+	case g.d.AllowGrowth() != nil:
+		return "the upgrade is not finished"
+	}
+	return ""
+}
+
+// judgeDrain returns why this broker group must not get a value of permissionSetting, or "".
+func (g *Guard) judgeDrain(ctx context.Context, value string) (refusal string) {
+	perm, err := strconv.ParseInt(strings.TrimSpace(value), 10, 32)
+	if err != nil || protocol.CanWrite(int32(perm)) || !g.d.Writable() {
+		return ""
+	}
+	if masters, err := g.d.Peers.Masters(ctx); err != nil || len(masters) < 2 { // The keys have nowhere to go.
+		return ""
+	}
+	_, all := g.d.Topics.All()
+	for _, t := range all {
+		if !isOrdered(&t.TopicConfig) || !protocol.CanWrite(t.Perm) {
+			continue
+		}
+		places := g.knownPlaces(t.TopicName)
+		_ = g.d.Peers.addRouted(ctx, t.TopicName, g.d.Broker, places) // The use at the known places decides then.
+		if use := g.useAt(ctx, t.TopicName, places); use != "" {
+			return fmt.Sprintf("topic %s is ordered, its keys would lose their queues at %s, and %s. Instead, %s",
+				t.TopicName, g.d.Broker, use, stopProducers)
+		}
+	}
+	return ""
+}
+
+// knownPlaces returns the settings of a topic by broker group, as far as this broker and the cluster's metadata have them.
+func (g *Guard) knownPlaces(name string) map[string]*protocol.TopicConfig {
+	places := map[string]*protocol.TopicConfig{}
+	for group := range g.d.Peers.Metadata.BrokerGroups() {
+		if c := g.d.Peers.topicsOf(group)(name); c != nil {
+			places[group] = c
+		}
+	}
+	if c := g.localTopic(name); c != nil {
+		places[g.d.Broker] = c
+	}
+	return places
+}
+
+// useAt returns why a topic is not idle and consumed at some broker groups, or "".
+func (g *Guard) useAt(ctx context.Context, name string, places map[string]*protocol.TopicConfig) string {
+	if use := g.use(name); use != "" {
+		return use
+	}
+	others := slices.DeleteFunc(slices.Sorted(maps.Keys(places)), func(group string) bool { return group == g.d.Broker })
+	answers, errs := g.d.Peers.askAll(ctx, others, &protocol.ProposedChange{UseOf: name})
+	for i, group := range others {
+		if errs[i] != nil {
+			return fmt.Sprintf("%s cannot tell whether it is in use (%v)", group, errs[i])
+		}
+		if answers[i].Use != "" {
+			return answers[i].Use
+		}
+	}
+	return ""
+}
+
+// use returns why a topic is not idle and consumed at this broker, or "". It may read the disk.
+func (g *Guard) use(name string) string {
+	t, s := g.d.Topics.Get(name), g.d.Store
+	if t == nil {
+		return ""
+	}
+	var most int64
+	for _, spans := range g.d.Unread(t) {
+		most = max(most, spans.Messages())
+	}
+	if most > 0 {
+		return fmt.Sprintf("a group has %s at %s", counted(most, "unread message"), g.d.Broker)
+	}
+	for _, id := range s.QueueIDs(name) {
+		first, end := s.QueueRange(name, id)
+		recent := first < end && s.TimeOfDay().Sub(time.UnixMilli(s.TimeOf(name, id, end-1))).Abs() < idleAfter
+		if recent || s.NextOffset(name, id) > max(end, 0) {
+			return fmt.Sprintf("it got a message at %s in the last %s", g.d.Broker, idleAfter)
+		}
+	}
+	return ""
+}
