@@ -119,15 +119,15 @@ func (c *creation) run(ctx context.Context) (err error) {
 	if c.masters, err = openMasters(ctx, c.call); err != nil {
 		return err
 	}
-	if !c.call.HasSequences() { // A master of the previous release needs a window to drop the repeats of idempotent producers.
-		c.attributes[protocol.AttrDedupWindow] = "5m"
-	}
 	numbers, err := grow(c.topic, nil, c.partitions, c.masters)
 	if err != nil {
 		return err
 	}
 	c.attributes = c.settings.attributes(shortestHours(c.masters))
 	c.attributes[protocol.AttrQueueNumbers] = numbers.String()
+	if !c.call.HasSequences() { // A master of the previous release needs a window to drop the repeats of idempotent producers.
+		c.attributes[protocol.AttrDedupWindow] = "5m"
+	}
 	template := protocol.NewTopicConfig(c.topic)
 	template.Attributes = c.attributes
 	planned := missingQueues(numbers, c.masters, nil, template)
