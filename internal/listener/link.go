@@ -47,22 +47,41 @@ func (l *link) serve(x *remoting.Exchange) {
 	x.Editor = l.editorFor(x.Request.Code)
 	p := l.peer.Load()
 	if !p.usable() {
-		w := waitingRequest{diverted(x, x.Divert), x.Conn.Account().Reservation()}
-		size := x.Request.Size() + exchangeSize
-		if x.Large { // the copy replaces the read buffer
-			w.memory.Set(size)
-		} else if !w.memory.GrowExact(size) {
+		w, ok := keep(x)
+		if !ok {
 			x.ReplyTo().Queue(router.RefusalOf(router.ErrNoMemory))
 			return
 		}
-		w.Request = *x.Request.Clone()
-		w.Editor = x.Editor
 		if p = l.connectFor(w); p == nil {
 			return
 		}
 		w.memory.Release()
 	}
 	p.serve(x)
+}
+
+// keep returns a copy of a request that stays valid. ok is false if there is no memory for it.
+func keep(x *remoting.Exchange) (w waitingRequest, ok bool) {
+	w = waitingRequest{diverted(x, x.Divert), x.Conn.Account().Reservation()}
+	size := x.Request.Size() + exchangeSize
+	if x.Large { // the copy replaces the read buffer
+		w.memory.Set(size)
+	} else if !w.memory.GrowExact(size) {
+		return waitingRequest{}, false
+	}
+	w.Request = *x.Request.Clone()
+	w.Editor = x.Editor
+	return w, true
+}
+
+// repeat passes a request that a former peer has not executed to the next one.
+func (l *link) repeat(w waitingRequest) {
+	if p := l.connectFor(w); p != nil {
+		w.memory.Release()
+		p.serve(w.Exchange)
+		l.session.server.batch.flush()
+		l.session.conn.Flush()
+	}
 }
 
 // connectFor makes a request, which may be zero, wait for a new peer. If the link has got one meanwhile, it returns that peer instead.
@@ -138,6 +157,7 @@ func (l *link) findPeer() (*peer, error) {
 		p, err := l.session.newPeer(to.valid, to.addr)
 		if err == nil {
 			l.failing = time.Time{}
+			p.link = l
 			return p, nil
 		}
 		l.failing = cmp.Or(l.failing, began)

@@ -18,6 +18,7 @@ import (
 // peer is the way from one session to one server. Either local or relay is set.
 type peer struct {
 	session   *session
+	link      *link // nil for a tunnel
 	addr      string
 	local     Broker
 	relay     *remoting.Conn
