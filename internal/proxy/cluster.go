@@ -141,7 +141,13 @@ func (c *cluster) fetchAttributes(ctx context.Context, topic string) (map[string
 	return config.Attributes, nil
 }
 
-// fetchGroup returns the default settings for a group that does not exist yet: its first receive creates it.
+// isFIFO reports whether a topic is known to have message.type=FIFO.
+func (c *cluster) isFIFO(ctx context.Context, topic string) bool {
+	types, _ := c.types.Get(ctx, topic, recent) // The brokers keep the order also if this fails.
+	return slices.Equal(types, acceptedTypes{pb.MessageType_FIFO})
+}
+
+// fetchGroup returns the settings that a group will get if it does not exist yet: its first receive creates it.
 func (c *cluster) fetchGroup(ctx context.Context, key groupKey) (*protocol.SubscriptionGroupConfig, error) {
 	brokers, err := c.brokersOf(ctx, key.topic)
 	if protocol.CodeOf(err) == protocol.TopicNotExist {
@@ -154,6 +160,9 @@ func (c *cluster) fetchGroup(ctx context.Context, key groupKey) (*protocol.Subsc
 	err = askFirst(ctx, brokers, protocol.GetSubscriptionGroupConfig, protocol.GroupHeader{Group: key.group}, config)
 	if protocol.CodeOf(err) == protocol.SubscriptionGroupNotExist {
 		err = nil
+		if key.topic != "" && c.isFIFO(ctx, key.topic) {
+			config.SetOrderByKey()
+		}
 	}
 	return config, err
 }

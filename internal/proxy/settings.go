@@ -95,6 +95,12 @@ func (s *service) consumerSettings(ctx context.Context, from caller, settings *p
 		}
 		member.subscriptions = append(member.subscriptions, subscription)
 	}
+	isFIFO := func(entry *pb.SubscriptionEntry) bool { return s.cluster.isFIFO(ctx, entry.Topic.Name) }
+	if len(sub.Subscriptions) > 1 { // One FIFO topic makes a new group orderly.
+		if i := slices.IndexFunc(sub.Subscriptions, isFIFO); i >= 0 {
+			key.topic = sub.Subscriptions[i].Topic.Name
+		}
+	}
 	group, err := s.cluster.groups.Get(ctx, key, justNow)
 	if err != nil {
 		return nil, err

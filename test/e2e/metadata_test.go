@@ -369,7 +369,7 @@ func testApplyManyDefinitions(t *testing.T) {
 	if r := apply(bad); r.code != 1 || !strings.Contains(r.err, "line 6: topic topic-00001: attribute reserve.time: value is not a number") || strings.Contains(c.admin("cluster export"), "name:") {
 		t.Fatalf("a file that the brokers refuse: %+v", r)
 	}
-	for _, want := range []string{fmt.Sprintf("%d changes, 0 unchanged\n", 2*n), fmt.Sprintf("0 changes, %d unchanged\n", 2*n)} {
+	for _, want := range []string{fmt.Sprintf("%d changes, 1 unchanged\n", 2*n), fmt.Sprintf("0 changes, %d unchanged\n", 2*n+1)} {
 		if r := apply(file); r.code != 0 || !strings.HasSuffix(r.out, want) {
 			t.Fatalf("exit code %d, %s%s; want %s", r.code, tail(r.out, 200), r.err, want)
 		}

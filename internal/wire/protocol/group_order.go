@@ -12,3 +12,9 @@ const (
 
 // OrdersByKey reports whether a message in flight holds back only the messages with the same sharding key.
 func (c *SubscriptionGroupConfig) OrdersByKey() bool { return c.Attributes[AttrOrderBy] == OrderByKey }
+
+// SetOrderByKey makes a group orderly, with OrderByKey. A client that pops from a FIFO topic creates such a group.
+func (c *SubscriptionGroupConfig) SetOrderByKey() {
+	c.ConsumeMessageOrderly = true
+	c.Attributes[AttrOrderBy] = OrderByKey
+}

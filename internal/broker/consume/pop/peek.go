@@ -77,7 +77,7 @@ func (s *Service) backlog(from source, r *request, c settings) int64 {
 // It adds the records to memory, and fails with budget.ErrNoMemory if not even one fits.
 func (s *Service) Peek(h *protocol.PeekHeader, from Peer, memory *budget.Reservation) (records []byte, rest int64, err error) {
 	r := &request{name: name{h.ConsumerGroup, h.Topic}, peer: from, queueID: max(h.QueueID, protocol.AnyQueue), limit: int(h.MaxMessages)}
-	c, err := s.check(r, s.d.Groups.Find)
+	c, err := s.check(r, s.findGroup(r))
 	if err != nil {
 		return nil, 0, err
 	}

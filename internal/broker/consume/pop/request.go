@@ -97,6 +97,11 @@ func (s *Service) check(r *request, find func(string) *group.Config) (settings, 
 	return settings{t, g}, nametable.CheckRetries(group)
 }
 
+// findGroup returns the function that finds the group of a request, and auto-creates it to suit the request's topic.
+func (s *Service) findGroup(r *request) func(string) *group.Config {
+	return func(name string) *group.Config { return s.d.Groups.FindToPop(name, s.d.Topics.IsFIFO(r.topic)) }
+}
+
 func groupMissing(name string) error {
 	return protocol.Errorf(protocol.SubscriptionGroupNotExist, "subscription group [%.255s] does not exist, %s", name,
 		protocol.HelpSuffix)
@@ -202,7 +207,7 @@ func (s *Service) StartNotification(h *protocol.NotificationHeader, from Peer, d
 // Waiting returns the number of pops that wait.
 func (s *Service) Waiting(h *protocol.PollingInfoHeader, from Peer) (int, error) {
 	r := request{name: name{h.ConsumerGroup, h.Topic}, peer: from, queueID: max(h.QueueID, protocol.AnyQueue)}
-	if _, err := s.check(&r, s.d.Groups.Find); err != nil {
+	if _, err := s.check(&r, s.findGroup(&r)); err != nil {
 		return 0, err
 	}
 	return s.polls.length(r.name, r.queueID), nil
@@ -218,8 +223,12 @@ func (s *Service) serve(p *poll, kind, expression string) {
 		p.end(nil)
 		return
 	}
-	c, err := s.check(p.request, s.d.Groups.Find)
+	c, err := s.check(p.request, s.findGroup(p.request))
 	if err == nil {
+		// Such a group may have been created by this request, so its client could not know that it has to ask for order.
+		if c.topic.MessageType == topic.FIFO && c.group.ConsumeMessageOrderly && c.group.OrdersByKey() {
+			p.ordered = true
+		}
 		p.filter, err = s.d.Filter(p.group, p.topic, kind, expression)
 		p.expression = expression
 	}

@@ -126,7 +126,9 @@ func (h *HeartbeatHandler) FindGroups(cfg *brokerconfig.Config, client *remoting
 			refused = refusal
 			continue
 		}
-		g := h.Groups.FindFor(client, []byte(c.GroupName))
+		isFIFO := func(s *protocol.SubscriptionData) bool { return s != nil && h.Topics.IsFIFO(s.Topic) }
+		popsFIFO := c.ConsumeType == protocol.ConsumePop && slices.ContainsFunc(c.SubscriptionDataSet, isFIFO)
+		g := h.Groups.FindForConsumer(client, []byte(c.GroupName), popsFIFO)
 		if g == nil {
 			if cfg.Groups.AutoCreate {
 				refused = cmp.Or(h.Groups.Full(), refused)

@@ -154,7 +154,7 @@ func (h PopControlHandler) Mode(x *remoting.Exchange) (*remoting.Command, error)
 		if t == nil {
 			return nil, protocol.Errorf(protocol.TopicNotExist, "topic %.255s does not exist", req.Topic)
 		}
-		g := h.View.Groups.Find(req.Group)
+		g := h.View.Groups.FindToPop(req.Group, t.MessageType == topic.FIFO)
 		if g == nil {
 			return nil, protocol.Errorf(protocol.SubscriptionGroupNotExist, "group %.255s does not exist: create it first", req.Group)
 		}

@@ -178,12 +178,26 @@ func (t *Table) Find(name string) *Config {
 	if c := t.Get(name); c != nil {
 		return c
 	}
-	return t.create(name)
+	return t.create(name, false)
+}
+
+// FindToPop is like [Table.Find] for a consumer that pops. If fifo is true, it reads a FIFO topic, so a missing group is
+// created with order by key.
+func (t *Table) FindToPop(name string, fifo bool) *Config {
+	if c := t.Get(name); c != nil {
+		return c
+	}
+	return t.create(name, fifo)
 }
 
 // FindFor is like [Table.Find], but it auto-creates a missing consumer group only while the requesting client is still
 // connected. It does not allocate if the group exists.
 func (t *Table) FindFor(client Asker, name []byte) *Config {
+	return t.FindForConsumer(client, name, false)
+}
+
+// FindForConsumer is like [Table.FindFor], with the argument fifo of [Table.FindToPop].
+func (t *Table) FindForConsumer(client Asker, name []byte, fifo bool) *Config {
 	if c := t.GetBytes(name); c != nil {
 		return c
 	}
@@ -197,10 +211,10 @@ func (t *Table) FindFor(client Asker, name []byte) *Config {
 	if client.PeerClosed() {
 		return nil
 	}
-	return t.create(string(name))
+	return t.create(string(name), fifo)
 }
 
-func (t *Table) create(name string) *Config {
+func (t *Table) create(name string, byKey bool) *Config {
 	allowed := t.o.AutoCreate() || (protocol.IsSystemGroup(name) && t.o.CreateSystem())
 	if !allowed || !creatable(name) || (t.o.Reserved != nil && t.o.Reserved(name)) {
 		return nil
@@ -217,9 +231,12 @@ func (t *Table) create(name string) *Config {
 		return nil
 	}
 	c := protocol.NewSubscriptionGroupConfig(name)
+	if byKey {
+		c.SetOrderByKey()
+	}
 	t.putLocked(c)
 	t.mu.Unlock()
-	t.o.Logger.Info("consumer group created by its first use", "group", name)
+	t.o.Logger.Info("consumer group created by its first use", "group", name, "orderly", byKey)
 	t.changed(c)
 	return c
 }

@@ -118,3 +118,9 @@ func (c *Config) IsSystem() bool { return protocol.IsSystemTopic(c.TopicName) }
 
 // IsRetry reports whether it is the retry topic of a group.
 func (c *Config) IsRetry() bool { return strings.HasPrefix(c.TopicName, protocol.RetryPrefix) }
+
+// IsFIFO reports whether a topic exists, and has message.type=FIFO.
+func (t *Table) IsFIFO(name string) bool {
+	c := t.Get(name)
+	return c != nil && c.MessageType == FIFO
+}
