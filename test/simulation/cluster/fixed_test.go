@@ -57,6 +57,7 @@ var fixedRuns = []struct {
 	{1, "three-groups,backlogs-small-disk,kill,crash-point"},
 	{1, "one-group,kafka,kill,cut,elect"},
 	{1, "three-groups,kafka,resize,drain,lag,restart,power-loss"},
+	{1, "single,kafka,crash-point,power-loss,expiry"},
 	{1, "single,kafka-steady,kill,restart"},
 	{1, "three-groups,kafka-steady,kill,restart,elect"},
 	{1, "one-replica,kafka-steady,restart"},

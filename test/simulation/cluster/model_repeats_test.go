@@ -55,6 +55,8 @@ func (o *model) copiesLocked(m *message) (int, *rule) {
 	switch {
 	case m.resent:
 		return unlimited, ruleResent
+	case m.topic.name == kafkaTopic && m.excused == nil: // Its producer is idempotent.
+		return 1, nil
 	case window && m.requests > 1 && (m.excused != nil || o.expiredLocked(m) || !m.topic.tiered() && o.removedAt.Sub(m.sent) > retentionTime):
 		return m.requests, cmp.Or(m.excused, ruleForgotten)
 	case window && m.requests > 1 && m.topic.tiered() && o.cleanedAt.After(m.sent):

@@ -34,14 +34,13 @@ var _ = register(feature{
 
 const (
 	kafkaPort = ":9092"
-	// kafkaTopic is the topic of Kafka's producer.
+	// kafkaTopic is the topic of Kafka's producer. It has no deduplication window.
 	kafkaTopic = "from-kafka"
 )
 
 // kafkaTraffic has a topic for the producer of each protocol. Kafka's consumers read both, and RocketMQ's read that of Kafka's producer.
 func kafkaTraffic(w *world, rng *rand.Rand) {
-	window := map[string]string{"dedup.window": "1h", "dedup.by": "id"}
-	from := w.createTopic(topic{name: kafkaTopic, queues: 2, attributes: window, kafka: true})
+	from := w.createTopic(topic{name: kafkaTopic, queues: 2, kafka: true})
 	w.produceKafka(from)
 	w.consumeKafka(w.createGroup("kafka-members", from), 2, pick(rng, []kgo.GroupBalancer{kgo.RangeBalancer(), kgo.CooperativeStickyBalancer()}))
 	w.pull(w.createGroup("kafka-pullers", from, orderly), failSome(20))
@@ -108,9 +107,14 @@ func (w *world) queueOf(ctx context.Context, t *topic, partition int32) (client.
 // of a partition are under way at once. Rule: no fault makes the producer give up a record.
 func (w *world) produceKafka(t *topic) {
 	w.client(func(ctx context.Context) {
-		c := w.newKafkaClient(ctx, "producer", w.dialAsProducer,
-			kgo.ProducerLinger(0), kgo.UnknownTopicRetries(-1), kgo.ProduceRequestTimeout(3*time.Second),
-			kgo.ProducerBatchCompression(kgo.NoCompression())) // producerConn looks for the bodies
+		var opts []kgo.Opt
+		if !w.has("kafka-steady") { // Those runs have only restarts and failovers, for which the default settings must do.
+			opts = []kgo.Opt{
+				kgo.ProducerLinger(0), kgo.UnknownTopicRetries(-1), kgo.ProduceRequestTimeout(3 * time.Second),
+				kgo.ProducerBatchCompression(kgo.NoCompression()), // producerConn looks for the bodies
+			}
+		}
+		c := w.newKafkaClient(ctx, "producer", w.dialAsProducer, opts...)
 		defer c.Close()
 		w.keepSending(ctx, t.name, 2*pace, func(rng *rand.Rand) (err error) {
 			type result struct {
