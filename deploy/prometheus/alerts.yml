@@ -425,7 +425,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The {{ $labels.use }} certificate of {{ $labels.instance }} has {{ $value | humanizeDuration }} left"
-          description: "Replace its files. The server reads them again without a restart."
+          description: "Replace its files, which the server reads without a restart. For the cluster's CA, run 'goddard cluster ca rotate'."
           runbook_url: https://github.com/goddard-mq/goddard/blob/main/docs/operate/alerts.md#servers
 
       - alert: GoddardCertificateExpires
@@ -435,5 +435,5 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The {{ $labels.use }} certificate of {{ $labels.instance }} has {{ $value | humanizeDuration }} left"
-          description: "Replace its files. The server reads them again without a restart."
+          description: "Replace its files, which the server reads without a restart. For the cluster's CA, run 'goddard cluster ca rotate'."
           runbook_url: https://github.com/goddard-mq/goddard/blob/main/docs/operate/alerts.md#servers

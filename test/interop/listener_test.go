@@ -95,12 +95,14 @@ func awaitReplicas(t *testing.T, c *rig.Cluster, env []string) string {
 }
 
 // grpcJava compiles a class of package interop with the client of the Java example, and returns its command without the address.
-func grpcJava(t *testing.T, class string) *exec.Cmd {
+// Classes in further source files replace those of the client.
+func grpcJava(t *testing.T, class string, further ...string) *exec.Cmd {
 	t.Helper()
 	const example = "../../examples/java"
 	built := t.TempDir()
 	runInExample(t, example, nil, "mvn", "-q", "-B", "dependency:copy-dependencies")
-	runInExample(t, ".", nil, "javac", "-proc:none", "-cp", example+"/lib/*", "-sourcepath", "java/src/main/java", "-d", built, "java/src/grpc/java/interop/"+class+".java")
+	javac := []string{"javac", "-proc:none", "-cp", example + "/lib/*", "-sourcepath", "java/src/main/java", "-d", built}
+	runInExample(t, ".", nil, slices.Concat(javac, further, []string{"java/src/grpc/java/interop/" + class + ".java"})...)
 	cmd := exec.Command("java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-Djava.security.manager=allow", "-Duser.home="+built,
 		"-Dorg.apache.rocketmq.shaded.io.grpc.netty.shaded.io.netty.transport.noNative=true", // native sockets would bypass the check of ports
 		"-cp", built+":"+example+"/lib/*", "interop."+class)

@@ -103,8 +103,9 @@ func (s *Service) Run(ctx context.Context, mayCreate func() bool) {
 	var fault faultlog.Fault
 	for {
 		var again <-chan time.Time
-		if _, exists := s.d.Metadata.Get(metadata.Authority, entryKey); !exists {
-			if s.d.Metadata.Shared() && mayCreate() {
+		// The watcher also reports when the metadata becomes shared.
+		if _, exists := s.d.Metadata.Get(metadata.Authority, entryKey); !exists && s.d.Metadata.Shared() {
+			if mayCreate() {
 				if err := s.create(ctx); err != nil && ctx.Err() == nil {
 					fault.Failed(s.d.Logger, slog.LevelWarn, "cannot create the cluster's CA, retrying", "err", err)
 				}

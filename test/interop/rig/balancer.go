@@ -26,6 +26,7 @@ func StartBehindBalancer(t *testing.T, flags ...string) (c *Cluster, addr string
 	}
 	front := testport.Listen(t)
 	c, addr = newServers(t, 3, 3, nil), front.Addr().String()
+	c.KeyFile = key
 	var listeners []string
 	for _, p := range c.brokers {
 		bound := FreeAddr(t)

@@ -20,6 +20,8 @@ type Cluster struct {
 	brokers     []*process
 	numbers     map[string]int // by address of a broker
 	controllers []string
+
+	KeyFile string // has the cluster key, and is "" if there is none
 }
 
 // number returns the number of the process that has a broker, or -1.
