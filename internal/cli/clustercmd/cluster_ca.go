@@ -34,7 +34,7 @@ func newClusterCA() *cobra.Command {
 				if f.Output.Value == "json" {
 					return render.PrintJSON(cmd.OutOrStdout(), status)
 				}
-				_, err := render.Fprintf(cmd.OutOrStdout(), "%s", status.PEM())
+				_, err := render.Fprintf(cmd.OutOrStdout(), "%s", render.Lines(status.PEM()))
 				return err
 			})
 		},
@@ -90,7 +90,7 @@ func newClusterCARotate() *cobra.Command {
 				if f.Output.Value == "json" {
 					return render.PrintJSON(cmd.OutOrStdout(), status)
 				}
-				_, err = render.Fprintln(cmd.OutOrStdout(), report)
+				_, err = render.Fprintln(cmd.OutOrStdout(), render.Lines(report))
 				return err
 			})
 		},

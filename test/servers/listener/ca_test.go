@@ -22,6 +22,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/admin/findings"
 	"github.com/goddard-mq/goddard/internal/cli"
+	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/testcluster/testcert"
 	"github.com/goddard-mq/goddard/internal/testcluster/testsite"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
@@ -44,9 +45,22 @@ func newKeyedSite(t *testing.T) *keyedSite {
 	return s
 }
 
-// line returns the command line of a server with further flags.
-func (s *keyedSite) line(flags string) []string {
-	return strings.Fields(plainServer + "--cluster-key-file " + s.keyFile + " " + flags)
+// start starts a server with further flags. It finds its data again after a restart.
+func (s *keyedSite) start(flags string) *server {
+	return s.Start(slices.Concat(strings.Fields(plainServer+flags), []string{"--cluster-key-file", s.keyFile, "--data", s.t.TempDir()})...)
+}
+
+// cluster starts the first n servers of the site as a cluster, and waits until it has formed.
+func (s *keyedSite) cluster(n int, flags string) []*server {
+	var hosts []string
+	for i := range n {
+		hosts = append(hosts, testsite.Host(i))
+	}
+	for range n {
+		s.start(flags + " --join " + strings.Join(hosts, ","))
+	}
+	s.AwaitFormed(testsite.Members{NameServers: s.NameServers(), KeyFile: s.keyFile})
+	return slices.Clone(s.Servers)
 }
 
 // connectTo returns a connection with the cluster key to the name server of a server.
@@ -91,8 +105,9 @@ func (s *keyedSite) wantTrusted(when string, trusted *protocol.CAStatus, servers
 func TestOneCAVouchesForAllServers(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		s := newKeyedSite(t)
-		servers := s.StartCluster(3, s.line("--auth --groups 1 --set tls.server.mode=enforcing --kafka-listen :9092 "+
-			"--set tls.server.extraNames=mq.example --listener "+outside)...)
+		const flags = "--auth --groups 1 --set tls.server.mode=enforcing --kafka-listen :9092 " +
+			"--set tls.server.extraNames=mq.example --listener " + outside
+		servers := s.cluster(3, flags)
 		time.Sleep(settleTime)
 		ca := s.caAt(servers[0])
 		s.wantTrusted("at first", ca, servers, 9876, 10911, 10909, 8080, 8081, 9092, 9880)
@@ -103,7 +118,7 @@ func TestOneCAVouchesForAllServers(t *testing.T) {
 			t.Error("a server warns of its certificate")
 		}
 
-		fourth := s.Start(servers[0].Args...)
+		fourth := s.start(flags + " --join " + servers[0].Host)
 		time.Sleep(settleTime)
 		s.wantTrusted("after a join", ca, []*server{fourth}, 9876, 8080)
 
@@ -120,14 +135,42 @@ func TestOneCAVouchesForAllServers(t *testing.T) {
 func TestServerThatGrowsGetsACA(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		s := newKeyedSite(t)
-		first := s.Start(s.line("")...)
+		first := s.start("")
 		time.Sleep(settleTime)
 		if status := s.caAt(first); len(status.Authorities) > 0 || !strings.Contains(status.Missing, "--join") {
 			t.Errorf("a single server has %+v", status)
 		}
-		s.Start(s.line("--join " + first.Host)...)
+		s.start("--join " + first.Host)
 		time.Sleep(2 * time.Minute)
 		s.wantTrusted("after a join", s.caAt(first), s.Servers, 9876, 10911)
+	})
+}
+
+// The previous version must be able to run on the data until then.
+func TestCAWaitsForTheEndOfAnUpgrade(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s := newKeyedSite(t)
+		old := s.start("")
+		time.Sleep(settleTime)
+		old.Stop()
+		store := filepath.Join(old.Args[len(old.Args)-1], "store")
+		check(t, statefile.Write(old.Disk, filepath.Join(store, "config", "upgrade.json"), []byte(`{"finishedFormat":9}`)))
+		check(t, old.Disk.Remove(filepath.Join(store, "inventory")))
+		s.Servers = []*server{s.StartOn(old.Machine, old.Args...)}
+		time.Sleep(settleTime)
+		s.start("--join " + old.Host)
+		time.Sleep(2 * time.Minute)
+		if status := s.caAt(old); len(status.Authorities) > 0 || !strings.Contains(status.Missing, "upgrade finish") {
+			t.Errorf("during the upgrade, the cluster has %+v", status)
+		}
+
+		a := s.connectTo(old)
+		masters, _, err := clusteradmin.CheckUpgrade(t.Context(), a, admin.Target{})
+		check(t, err)
+		_, err = clusteradmin.FinishUpgrade(t.Context(), a, masters)
+		check(t, err)
+		time.Sleep(time.Second)
+		s.wantTrusted("after the upgrade", s.caAt(old), s.Servers, 9876, 10911)
 	})
 }
 
@@ -135,7 +178,7 @@ func TestServerThatGrowsGetsACA(t *testing.T) {
 func TestClusterWithAnOptionalKeyHasNoCA(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		s := newKeyedSite(t)
-		servers := s.StartCluster(2, s.line("--groups 1 --cluster-key-optional")...)
+		servers := s.cluster(2, "--groups 1 --cluster-key-optional")
 		time.Sleep(settleTime)
 		if status := s.caAt(servers[0]); len(status.Authorities) > 0 || !strings.Contains(status.Missing, "optional") {
 			t.Errorf("the cluster has %+v", status)
@@ -146,8 +189,8 @@ func TestClusterWithAnOptionalKeyHasNoCA(t *testing.T) {
 func TestMirrorServesTheClientsOfItsSource(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		s := newKeyedSite(t)
-		source := s.StartCluster(1, s.line("--groups 1")...)[0]
-		mirror := s.Start(s.line("--mirror " + source.Host + " --mirror-key-file " + s.keyFile)...)
+		source := s.cluster(1, "--groups 1")[0]
+		mirror := s.start("--mirror " + source.Host + " --mirror-key-file " + s.keyFile)
 		time.Sleep(time.Minute)
 		begin := protocol.ChangeCAHeader{Action: protocol.BeginCA}
 		if _, err := clusteradmin.ChangeCA(t.Context(), s.connectTo(mirror), begin); !admin.IsCode(err, protocol.IllegalOperation) {
@@ -187,7 +230,7 @@ func TestCertificateThatDoesNotNameItsServer(t *testing.T) {
 		}
 		pair := authority.Sign(t, template)
 		own := "--set tls.server.certPath=" + pair.CertFile + " --set tls.server.keyPath=" + pair.KeyFile
-		servers := s.StartCluster(4, s.line("--groups 1 --replicas 0 "+own)...)
+		servers := s.cluster(4, "--groups 1 --replicas 0 "+own)
 		time.Sleep(settleTime)
 		if !s.caAt(servers[0]).OwnCertificate {
 			t.Error("the server does not report its own certificate")
@@ -220,7 +263,7 @@ func TestReplicasOfANewCluster(t *testing.T) {
 	}{{3, "", 0}, {4, "", 3}, {4, "--replicas 0", 0}, {4, "--replicas 2", 2}} {
 		virtual.Run(t, fmt.Sprint(row.servers, " servers ", row.flags), func(t *testing.T) {
 			s := newKeyedSite(t)
-			servers := s.StartCluster(row.servers, s.line("--groups 1 "+row.flags)...)
+			servers := s.cluster(row.servers, "--groups 1 "+row.flags)
 			p, err := clusteradmin.Placement(t.Context(), s.connectTo(servers[0]))
 			if err != nil || p.Replicas != row.want {
 				t.Errorf("the placement is %+v (%v), want %d replicas", p, err, row.want)
