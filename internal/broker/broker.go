@@ -49,6 +49,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/replica/role"
 	"github.com/goddard-mq/goddard/internal/broker/replica/upgrade"
 	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/state/history"
 	"github.com/goddard-mq/goddard/internal/broker/state/inventory"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
@@ -102,6 +103,7 @@ type Broker struct {
 	modes        *group.Modes
 	filters      *group.Filters
 	offsets      *offset.Table
+	history      *history.History
 	retries      *retry.Owners
 	subgroups    *subgroup.Table
 	canary       *canary.Service
@@ -254,6 +256,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.connectReaders,
 		b.addClientState,
 		b.openPurges,
+		b.openHistory,
 		b.createClosingQueues,
 		b.createCoordinator,
 		// startRole must come after all steps that add a table, such as the topics, to b.state. The log contains
@@ -315,6 +318,7 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 		Readers:     b.readers,
 		MemberLabel: b.broadcasts.Label,
 		State:       b.state,
+		History:     b.history,
 	}
 	b.view.Light = newLightLag(b.view, b.state, b.role.Leads)
 	tables := &groupcheck.Tables{

@@ -250,7 +250,7 @@ func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 			Pool:   b.pools.Rebalance,
 		},
 	}
-	both = slices.Concat(both, b.liteRoutes(), b.viewRoutes(), b.backupRoutes(d),
+	both = slices.Concat(both, b.liteRoutes(), b.viewRoutes(), b.historyRoutes(), b.backupRoutes(d),
 		b.upgrade.Routes(b.pools.Rebalance), b.scrubber.Routes(b.pools.Admin), b.adminRoutes(h))
 	both = append(both, b.popControlRoutes()...)
 	both = append(both, b.coordinatedRoutes()...)

@@ -61,7 +61,7 @@ func (l *link) editorFor(code int32) remoting.Editor {
 		return idEditor{l}
 	case protocol.PullMessage, protocol.LitePullMessage, protocol.PopMessage, protocol.PopLiteMessage,
 		protocol.PeekMessage, protocol.QueryMessage, protocol.QueryAllTopics, protocol.ViewMessageByID,
-		protocol.SearchMessages:
+		protocol.SearchMessages, protocol.ReadConsumed:
 		return recordEditor{l}
 	}
 	return nil

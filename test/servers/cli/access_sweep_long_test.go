@@ -54,7 +54,7 @@ var (
 		protocol.UnregisterClient, protocol.GetConsumerListByGroup, protocol.UpdateAndCreateSubscriptionGroup, protocol.UpdateAndCreateSubscriptionGroupList,
 		protocol.DeleteSubscriptionGroup, protocol.GetSubscriptionGroupConfig, protocol.GetConsumerConnectionList, protocol.GetConsumerRunningInfo,
 		protocol.QueryTopicsByConsumer, protocol.GetLiteClientInfo, protocol.GetLiteGroupInfo, protocol.TriggerLiteDispatch, protocol.CheckConsumerGroups,
-		protocol.PauseMember, protocol.DeleteSubscriptionGroupList,
+		protocol.PauseMember, protocol.DeleteSubscriptionGroupList, protocol.GetGroupHistory, protocol.BeginReplay,
 	}
 	byOffset = []int32{protocol.ViewMessageByID, protocol.ConsumerSendMsgBack, protocol.EndTransaction, protocol.ConsumeMessageDirectly, protocol.ResumeCheckHalfMessage}
 	byBody   = []int32{

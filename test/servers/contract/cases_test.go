@@ -169,6 +169,14 @@ var cases = []tableCase{{
 	change: skipSecond,
 	kept:   shows("consumed skipped", fates), gone: forgetsSkip,
 }, {
+	table: "history of groups", ofGroup: true,
+	change: skipSecond,
+	kept:   shows("[{0 1}]", consumed), gone: shows("[]", consumed),
+}, {
+	table:  "history of groups",
+	change: skipSecond,
+	kept:   shows("[{0 1}]", consumed), gone: shows("[]", consumed),
+}, {
 	table:  "queue locks",
 	change: func(s *subject) { s.is("lock", "true", s.locks("owner")) },
 	kept:   shows("false", func(s *subject) string { return s.locks("other") }),

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/vsync"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // feed lists the entries that have changed, each once, for a task that must not scan the table. Its lock is the last one to be taken.
@@ -70,6 +71,9 @@ func (t *Table) revisedLocked(e *entry) {
 // touchLocked is called after any change of a locked entry.
 func (t *Table) touchLocked(e *entry) {
 	t.unsaved.addLocked(e)
+	if t.watcher.Load() != nil && !protocol.IsLMQ(e.topic) {
+		t.unreported.addLocked(e)
+	}
 	t.touch()
 	if e.isLite() {
 		if f := t.liteChanged.Load(); f != nil {

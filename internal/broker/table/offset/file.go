@@ -46,7 +46,7 @@ func Open(o Options) (*Table, error) {
 	}
 	o.FS = cmp.Or(o.FS, vfs.OS)
 	t := &Table{o: o, version: protocol.NewDataVersion(o.Now()), changed: make(chan struct{}, 1), logOffset: -1}
-	t.unrecorded.bit, t.unsaved.bit, t.uncounted.bit = 1, 2, 4
+	t.unrecorded.bit, t.unsaved.bit, t.uncounted.bit, t.unreported.bit = 1, 2, 4, 8
 	t.clear()
 	t.file = t.fileAt(o.Path, o.Sync)
 	found, err := t.load(t.file, o.Path)

@@ -47,6 +47,7 @@ func (e *entry) setPulled(t *Table, queue int32, p *Pull) (unstarted, gone bool)
 		return false, false // an offset of the old topic
 	}
 	t.notePullLocked(e, q, p)
+	t.watchPullLocked(e, q, p)
 	if t.put(q, pulled, p.Next) {
 		t.touchLocked(e)
 	}

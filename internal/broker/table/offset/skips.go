@@ -94,6 +94,7 @@ func (t *Table) noteResetLocked(e *entry, q *queue, offset int64) {
 		from, _ = q.get(committed)
 	}
 	received, _ := q.get(pulled)
+	t.jumpLocked(e, q, max(offset, 0))
 	t.noteLocked(e, skips.Skip{Queue: q.id, Cause: skips.Reset, From: max(from, 0), To: max(offset, 0), Received: received})
 }
 

@@ -91,7 +91,7 @@ type Options struct {
 // Table holds the offsets of all consumer groups of a broker. All methods may be called concurrently. Committing or
 // querying an offset normally allocates no memory.
 //
-// Lock order: writing, generations.committing, mu, entry.mu, feed.mu.
+// Lock order: writing, reporting, generations.committing, mu, entry.mu, feed.mu.
 type Table struct {
 	o Options
 	// entries maps a key "topic@group" to its offsets. It can be read without a lock.
@@ -115,6 +115,11 @@ type Table struct {
 	skips       skips.Record
 	// logEnd is nil until the broker is the master: see LeadSkips.
 	logEnd atomic.Pointer[func() int64]
+
+	// watcher is nil until Watch is called. unreported holds the changed entries for ReportMoves, which holds reporting.
+	watcher    atomic.Pointer[Watcher]
+	unreported feed
+	reporting  vsync.Mutex
 
 	// These three lists hold changed entries that still have to be processed. A different method empties each list:
 	//   - unrecorded is emptied by TakeChanges, which passes the changes on to the commit log.
@@ -258,6 +263,7 @@ func (e *entry) setLocked(t *Table, q *queue, offset int64, bumpRevision bool) {
 		// topic yet, so the offset belongs to the deleted one.
 		return
 	}
+	t.watchCommitLocked(e, q, offset)
 	changed := t.put(q, committed, offset)
 	switch {
 	case changed && bumpRevision:

@@ -16,6 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/pop"
 	"github.com/goddard-mq/goddard/internal/broker/consume/readers"
 	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/state/history"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/retry"
@@ -52,6 +53,7 @@ type View struct {
 	Divider *split.Divider
 	Readers *readers.List
 	State   *state.State
+	History *history.History
 	// SkipRemoved returns the first offset, from the given one on, that compaction is not known to have emptied.
 	SkipRemoved func(topic string, queueID int32, offset int64) int64
 	// MemberLabel returns the name that a member of a group with deliver.to=all has in its retries.

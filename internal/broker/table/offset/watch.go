@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package offset
+
+import "github.com/goddard-mq/goddard/internal/wire/protocol"
+
+// Position is how far a consumer group has got in a queue.
+type Position struct {
+	Topic, Group string
+	Queue        int32
+	Committed    int64
+	Delivered    int64 // is the offset after the last delivered message, and at least Committed
+}
+
+// Watcher follows the positions of consumer groups. It is not told about light queues, broadcasting members and the
+// groups of the system. Its methods are called with locks held, so they must neither block nor use the table.
+type Watcher interface {
+	// Passed reports that a group has reached a position by reading. It is called before and after an offset moves
+	// backwards, and otherwise only by ReportMoves.
+	Passed(Position)
+	// Jumped reports that a group starts at a position, or is reset to it.
+	Jumped(Position)
+}
+
+// maxPosition limits the offsets in a Position, so that their differences cannot overflow. A client may commit anything.
+const maxPosition = 1 << 60
+
+// Watch sets the watcher of a master's table, and passes it all positions.
+func (t *Table) Watch(w Watcher) {
+	t.watcher.Store(&w)
+	for e := range t.all() {
+		e.mu.Lock()
+		t.reportLocked(e)
+		e.mu.Unlock()
+	}
+}
+
+// ReportMoves passes the watcher all positions that may have changed since the last call.
+func (t *Table) ReportMoves() {
+	t.reporting.Lock()
+	defer t.reporting.Unlock()
+	t.unreported.take(func(e *entry) bool {
+		t.reportLocked(e)
+		return true
+	})
+}
+
+func (t *Table) reportLocked(e *entry) {
+	for i := range e.queues {
+		t.passLocked(e, &e.queues[i])
+	}
+}
+
+// watcherOf returns the watcher if it follows an entry, and otherwise nil.
+func (t *Table) watcherOf(e *entry) Watcher {
+	w := t.watcher.Load()
+	if w == nil || protocol.IsLMQ(e.topic) || isBroadcast(e.group) || protocol.IsMemberGroup(e.group) {
+		return nil
+	}
+	if protocol.IsPredefinedGroup(e.group) || !t.exists(e.topic, e.group) {
+		return nil
+	}
+	return *w
+}
+
+// position returns the offsets for a Position. ok is false until the group has started to read the queue.
+func (q *queue) position() (at, delivered int64, ok bool) {
+	if to, pending := q.get(reset); pending { // Until the group follows, its commits do not count.
+		return max(to, 0), max(to, 0), true
+	}
+	if at, ok = q.start(); !ok {
+		at, ok = q.get(committed)
+	}
+	delivered = at
+	if next, pulls := q.get(pulled); pulls && q.pulledAt != 0 { // An offset from the file may be that of an earlier term.
+		delivered = max(at, next)
+	}
+	return at, delivered, ok && at >= 0
+}
+
+func (e *entry) position(q *queue, at, delivered int64) Position {
+	return Position{Topic: e.topic, Group: e.group, Queue: q.id, Committed: min(at, maxPosition), Delivered: min(delivered, maxPosition)}
+}
+
+// passLocked reports the position in a queue, if there is one.
+func (t *Table) passLocked(e *entry, q *queue) {
+	if at, delivered, ok := q.position(); ok {
+		if w := t.watcherOf(e); w != nil {
+			w.Passed(e.position(q, at, delivered))
+		}
+	}
+}
+
+// jumpLocked is called before a group continues at an offset that it has not reached by reading.
+func (t *Table) jumpLocked(e *entry, q *queue, offset int64) {
+	t.passLocked(e, q)
+	if w := t.watcherOf(e); w != nil {
+		w.Jumped(e.position(q, offset, offset))
+	}
+}
+
+// watchCommitLocked is called before the committed offset or the start position is set. It reports a start, and a move
+// backwards.
+func (t *Table) watchCommitLocked(e *entry, q *queue, offset int64) {
+	next := *q
+	next.has[committed] = true
+	next.offsets[committed] = offset
+	before, _, started := q.position()
+	switch after, _, ok := next.position(); {
+	case !ok:
+	case !started:
+		t.jumpLocked(e, q, after)
+	case after < before:
+		t.passLocked(e, q)
+		t.passLocked(e, &next)
+	}
+}
+
+// watchPullLocked is called before a pull is stored. It reports a pull that has gone back.
+func (t *Table) watchPullLocked(e *entry, q *queue, p *Pull) {
+	from := p.Next
+	if p.By != 0 { // A pop has no first offset.
+		from = min(from, p.From)
+	}
+	at, delivered, started := q.position()
+	if !started || q.has[reset] || from < 0 || (from >= at && p.Next >= delivered) {
+		return
+	}
+	if w := t.watcherOf(e); w != nil {
+		w.Passed(e.position(q, min(at, from), delivered))
+	}
+}
