@@ -12,7 +12,8 @@
 //
 // A change that can lose messages goes through package change, which plans it and checks the user's answer.
 //
-// Package messagestory builds on messageadmin, and tells what has happened to a message.
+// Package messagestory builds on messageadmin, and tells what has happened to a message. Package replay builds on change,
+// and sends a group again what it has consumed.
 //
 // The Go SDK imports topicadmin, groupadmin, messageadmin and userrequest. These four must not import server code,
 // because it would become part of every application that uses the SDK.

@@ -37,6 +37,8 @@ func (c *Move) Subject() string {
 	switch {
 	case c.Skip != nil && c.Skip.Offset != nil:
 		return fmt.Sprintf("%s past %v@%d", subject, c.Skip.Queue, *c.Skip.Offset)
+	case c.To != nil && !c.To.AsOf.IsZero():
+		return subject + " to an earlier position"
 	case c.To != nil:
 		return fmt.Sprintf("%s to the end: %t, to a time: %t", subject, c.To.Latest, !c.To.At.IsZero())
 	}

@@ -92,6 +92,7 @@ type Position struct {
 	At     time.Time // the first message that was stored then or later
 	Latest bool      // after the last message
 	Offset *int64
+	AsOf   time.Time // where the group was then, according to its history
 }
 
 // millis returns a position without Offset as the time that brokers take.
@@ -121,6 +122,11 @@ type queueState struct {
 	first, end int64
 
 	afterNewest int64 // see OffsetChange
+}
+
+// changeTo returns the change that moves the group to an offset.
+func (q *queueState) changeTo(topic string, to int64) OffsetChange {
+	return OffsetChange{Broker: q.broker, Topic: topic, QueueID: q.id, From: q.committed, To: to, First: q.first, End: q.end, ahead: q.ahead}
 }
 
 // queuesOf returns the state of a group in the queues of a topic at the brokers of the target. Groups and topics that do not exist
@@ -204,6 +210,11 @@ func PlanReset(ctx context.Context, a *admin.Conn, t admin.Target, group, topic 
 		return nil, err
 	}
 	plan := &OffsetPlan{Group: group}
+	if !to.AsOf.IsZero() {
+		plan.OtherSides = noteFamily(ctx, a, queues, group)
+		plan.Changes, err = planAsOf(ctx, a, group, topic, queues, to.AsOf)
+		return plan, err
+	}
 	if isLite(queues) {
 		if to.Offset != nil {
 			return nil, errLiteQueues(group, topic)
@@ -212,7 +223,7 @@ func PlanReset(ctx context.Context, a *admin.Conn, t admin.Target, group, topic 
 	}
 	plan.OtherSides = noteFamily(ctx, a, queues, group)
 	for _, q := range queues {
-		c := OffsetChange{Broker: q.broker, Topic: topic, QueueID: q.id, From: q.committed, To: q.first, First: q.first, End: q.end, ahead: q.ahead}
+		c := q.changeTo(topic, q.first)
 		c.afterNewest = q.afterNewest
 		switch {
 		case to.Offset != nil && (*to.Offset < q.first || *to.Offset > q.end):
@@ -278,9 +289,7 @@ func PlanClone(ctx context.Context, a *admin.Conn, t admin.Target, from, to stri
 		for _, s := range source {
 			for _, q := range target {
 				if q.broker == s.broker && q.id == s.id {
-					plan.Changes = append(plan.Changes, OffsetChange{
-						Broker: q.broker, Topic: topic, QueueID: q.id, From: q.committed, To: min(max(s.committed, q.first), q.end), First: q.first, End: q.end, ahead: q.ahead,
-					})
+					plan.Changes = append(plan.Changes, q.changeTo(topic, min(max(s.committed, q.first), q.end)))
 				}
 			}
 		}

@@ -33,7 +33,7 @@ func MessagesWithin(
 	ctx context.Context, a *admin.Conn, s topicadmin.QueueSpan, memory Memory,
 ) iter.Seq2[*Stored, error] {
 	return func(yield func(*Stored, error) bool) {
-		for page, err := range pages(ctx, a, s, memory) {
+		for page, err := range pages(ctx, a, s, memory, nil) {
 			if err != nil {
 				yield(nil, err)
 			}
@@ -46,21 +46,28 @@ func MessagesWithin(
 	}
 }
 
+// reader reads the next messages of a span from an offset on, and returns where to continue.
+type reader func(ctx context.Context, a *admin.Conn, s *topicadmin.QueueSpan, at int64) (msgs []*Stored, next int64, err error)
+
 // pages is like MessagesWithin, but yields the messages of each read together. Their memory stays reserved until the next step.
-func pages(ctx context.Context, a *admin.Conn, s topicadmin.QueueSpan, memory Memory) iter.Seq2[[]*Stored, error] {
+// If chosen is nil, it reads all messages.
+func pages(ctx context.Context, a *admin.Conn, s topicadmin.QueueSpan, memory Memory, chosen reader) iter.Seq2[[]*Stored, error] {
 	if memory == nil {
 		memory = unlimited{}
 	}
 	return func(yield func([]*Stored, error) bool) {
 		defer memory.Keep(nil)
-		read := pull
+		read := chosen
+		if read == nil {
+			read = pull
+		}
 		for at := s.First; at < s.End; {
 			if err := memory.Reserve(ctx); err != nil {
 				yield(nil, err)
 				return
 			}
 			msgs, next, err := read(ctx, a, &s, at)
-			if refused := err; admin.IsCode(err, protocol.NoPermission) {
+			if refused := err; chosen == nil && admin.IsCode(err, protocol.NoPermission) {
 				read = readByEntries
 				if msgs, next, err = read(ctx, a, &s, at); admin.IsCode(err, protocol.NoPermission) {
 					err = refused // it names the right that is usually meant
@@ -107,6 +114,21 @@ func pull(ctx context.Context, a *admin.Conn, s *topicadmin.QueueSpan, at int64)
 		msgs, err = readStored(resp.Body, s.Broker.Name)
 	}
 	return msgs, h.NextBeginOffset, err
+}
+
+// readConsumed is the reader of a replay.
+func (job *ResendJob) readConsumed(ctx context.Context, a *admin.Conn, s *topicadmin.QueueSpan, at int64) ([]*Stored, int64, error) {
+	req := &protocol.ReadConsumedHeader{Group: job.Group, Topic: s.Topic, QueueID: s.QueueID, Offset: at, Origin: job.Origin}
+	resp, err := askWithinMemory(ctx, a, s.Broker.Addr, &remoting.Command{Code: protocol.ReadConsumed, Header: header.Of(req)})
+	if err != nil {
+		return nil, 0, err
+	}
+	var h protocol.ReadConsumedResponse
+	if err := header.Decode(resp.Fields, &h); err != nil {
+		return nil, 0, err
+	}
+	msgs, err := readStored(resp.Body, s.Broker.Name)
+	return msgs, h.Next, err
 }
 
 // flowControlDelay is the pause after the response FLOW_CONTROL.

@@ -35,6 +35,10 @@ type ResendJob struct {
 	Memory Memory
 	// Again also sends the dead letters that were resent before. Otherwise they count as skipped.
 	Again bool
+	// Consumed is set for a replay. The brokers then read only the messages that are for the group, and with Origin only the
+	// retries of that topic. See protocol.ReadConsumedHeader.
+	Consumed bool
+	Origin   string
 
 	claims *claims
 }
@@ -146,7 +150,11 @@ func (r *resending) span(ctx context.Context, s *topicadmin.QueueSpan, report fu
 	}
 	choice := r.job.Choice
 	choice.Skip = nil // the loop counts the skipped messages
-	for page, err := range choice.pages(ctx, r.a, *s, r.job.Memory) {
+	var read reader
+	if r.job.Consumed {
+		read = r.job.readConsumed
+	}
+	for page, err := range choice.pages(ctx, r.a, *s, r.job.Memory, read) {
 		if err != nil {
 			return stop(err)
 		}

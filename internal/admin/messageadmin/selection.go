@@ -115,7 +115,7 @@ func (sel *Selection) Messages(
 ) iter.Seq2[*Stored, error] {
 	return func(yield func(*Stored, error) bool) {
 		for _, s := range spans {
-			for page, err := range sel.pages(ctx, a, s, memory) {
+			for page, err := range sel.pages(ctx, a, s, memory, nil) {
 				if err != nil {
 					yield(nil, err)
 					return
@@ -131,9 +131,11 @@ func (sel *Selection) Messages(
 }
 
 // pages yields the selected messages of each read together.
-func (sel *Selection) pages(ctx context.Context, a *admin.Conn, s topicadmin.QueueSpan, memory Memory) iter.Seq2[[]*Stored, error] {
+func (sel *Selection) pages(
+	ctx context.Context, a *admin.Conn, s topicadmin.QueueSpan, memory Memory, read reader,
+) iter.Seq2[[]*Stored, error] {
 	return func(yield func([]*Stored, error) bool) {
-		for page, err := range pages(ctx, a, s, memory) {
+		for page, err := range pages(ctx, a, s, memory, read) {
 			end := slices.IndexFunc(page, sel.endsBefore)
 			if end >= 0 {
 				page = page[:end]

@@ -18,7 +18,7 @@ import (
 func NewGroup() *cobra.Command {
 	cmd := &cobra.Command{Use: "group", Short: "Create, list, describe, check, change and delete consumer groups"}
 	cmd.AddCommand(newGroupCreate(), newGroupUpdate(), newGroupList(), newGroupDescribe(), newGroupCheck(), newGroupDelete())
-	cmd.AddCommand(newGroupPause(), newGroupResume())
+	cmd.AddCommand(newGroupPause(), newGroupResume(), newGroupReplay())
 	return cmd
 }
 

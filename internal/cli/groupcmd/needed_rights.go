@@ -11,5 +11,6 @@ const (
 		"a lane also needs Create on its base"
 	DeleteRights = "the role admin, or Get on Cluster:*, List on Group:*, and Get and Delete on the group; " +
 		"a lane also needs Create on its base"
+	ReplayRights = "Sub on the group and on its topics, Get on Cluster:*, and List on Group:*"
 	OffsetRights = "the role operator, or Get on Cluster:*, List on Group:*, and Get and Update on the group and the topic; a dead letter also needs Sub on the topic"
 )

@@ -48,6 +48,7 @@
 //   - After the repair, 'goddard status' needs no person, and no story of a message claims a success that has not
 //     happened. The checks are in judge_test.go. Losses and stranded messages have findings (scenario_judge_test.go).
 //   - A new master knows the clients of the old one. The check is in known_clients_test.go.
+//   - A replay sends a group all that it has consumed in a time, through failovers. See scenario_group_replay_test.go.
 //   - In a rolling restart, no send fails and no delivery takes more than 5 s. The check is in rolling_restart_test.go.
 //
 // The user manual in docs/ allows exceptions to these guarantees. For each exception, model_rules_test.go has a rule

@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+//go:build testall
+
+package cli_test
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// The times of a replay are tested in virtual time, in package history and in the simulation. Here, it covers everything.
+const replayAll = "group replay G --from 1h"
+
+// startConsumed returns a group that has consumed the messages a and b, and whose filter has left out one between them.
+func startConsumed(t *testing.T, kind string, member bool) *kindRig {
+	r := startKind(t, kind, member)
+	if kind != "lite" {
+		r.run("offset reset G T --to beginning")
+		r.receive()
+	}
+	r.send("a", "other", "b")
+	r.finish(r.receives("a"))
+	r.finish(r.receives("b"))
+	return r
+}
+
+func (r *kindRig) says(line string, code int, want string) string {
+	r.t.Helper()
+	got := runAt(r.t, r.cluster, line)
+	if got.code != code || !strings.Contains(got.out+got.err, want) {
+		r.t.Fatalf("goddard %s: %+v, want the exit code %d and %q", line, got, code, want)
+	}
+	return got.out + got.err
+}
+
+func TestReplayAppliesTheFilter(t *testing.T) {
+	t.Parallel()
+	for _, kind := range []string{"pull", "pop"} {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			r := startConsumed(t, kind, true)
+			r.says(replayAll+" --dry-run", exitOK, "topic T that group G consumes again: 3 (counted without the group's filter)")
+			r.says(replayAll+" --until 30m", exitOK, "nothing to replay")
+			r.says(replayAll+" --topic T", exitOK, "2 messages replayed")
+			for _, body := range []string{"a", "b"} {
+				d := r.receives(body)
+				if topic, _ := message.FindProperty(d.Properties, message.PropRetryTopic); kind == "pull" && string(topic) != "T" {
+					t.Errorf("the copy of %s belongs to topic %q", body, topic)
+				}
+				r.finish(d)
+			}
+			// The group has now consumed each message twice.
+			r.says(replayAll+" -o json", exitOK, `"sent":4`)
+		})
+	}
+}
+
+func TestReplayContinuesAtAPlace(t *testing.T) {
+	t.Parallel()
+	r := startConsumed(t, "pull", true)
+	r.says(replayAll+" --continue T/broker-a:0@1", exitOK, "1 message replayed")
+	r.receives("b")
+}
+
+func TestReplaySaysWhatIsDeleted(t *testing.T) {
+	t.Parallel()
+	r := startConsumed(t, "pull", true)
+	r.run("topic purge T --yes")
+	r.says(replayAll, 1, "because they have been deleted: up to 3")
+	r.says(replayAll+" --yes", exitOK, "nothing to replay")
+}
+
+func TestReplayLeavesOutWhatWasSkipped(t *testing.T) {
+	t.Parallel()
+	r := startConsumed(t, "pull", true)
+	r.send("skipped")
+	r.run("offset skip G T --yes")
+	r.says(replayAll, exitOK, "2 messages replayed")
+}
+
+func TestRefusedReplayPrintsAReset(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		kind   string
+		member bool
+		joins  protocol.ConsumerData
+		reason string
+		resets bool
+	}{
+		"an orderly group": {kind: "fifo", member: true, reason: "would break the order", resets: true},
+		"a stopped group":  {kind: "pull", reason: "no member is connected", resets: true},
+		"a lite group":     {kind: "lite", member: true, reason: "lite topics"},
+		"a lite pull consumer": {
+			kind: "pull", reason: "reads no retry topic", resets: true,
+			joins: protocol.ConsumerData{ConsumeType: protocol.ConsumeActively, MessageModel: protocol.Clustering},
+		},
+		"a broadcasting group": {
+			kind: "pull", reason: "it broadcasts",
+			joins: protocol.ConsumerData{ConsumeType: protocol.ConsumePassively, MessageModel: protocol.Broadcasting},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := startConsumed(t, row.kind, row.member)
+			if joins := row.joins; joins.ConsumeType != "" {
+				joins.GroupName = "G"
+				joins.SubscriptionDataSet = []*protocol.SubscriptionData{{Topic: "T", SubString: "*"}}
+				heartbeat := protocol.HeartbeatData{ClientID: "member", ConsumerDataSet: []protocol.ConsumerData{joins}}
+				r.ask(protocol.HeartBeat, nil, javajson.Marshal(heartbeat, javajson.Bare))
+			}
+			said := r.says(replayAll+" --yes", 1, row.reason)
+			reset := regexp.MustCompile(`goddard (offset reset G T --as-of @\d+)`).FindStringSubmatch(said)
+			if (reset != nil) != row.resets {
+				t.Fatalf("the refusal is %q, want a reset: %t", said, row.resets)
+			}
+			if reset != nil {
+				r.says(reset[1], exitOK, "3 messages consumed again")
+				testrun.Eventually(t, "the first message comes again", func() bool {
+					d := r.receive()
+					return d != nil && string(d.Body) == "a"
+				})
+			}
+		})
+	}
+}
+
+func TestBadInputOfReplays(t *testing.T) {
+	t.Parallel()
+	r := startKind(t, "pull", true)
+	for line, want := range map[string]string{
+		"group replay G":                          "use --from",
+		"group replay G --from +1h":               "in the future",
+		"group replay G --from 1h --until 2h":     "is after",
+		replayAll + " --rate -1":                  "must be above 0",
+		replayAll + " --continue 7":               "no place to continue at",
+		replayAll + " --topic nothing":            "nothing",
+		"group replay nobody --from 1h":           "nobody",
+		"offset reset G T --as-of 1h --to latest": "cannot be used together",
+		"offset reset G T --as-of +1h":            "in the future",
+		"offset reset copy T --as-of 1h":          "has no history",
+	} {
+		if got := runAt(t, r.cluster, line); got.code == exitOK || !strings.Contains(got.err, want) {
+			t.Errorf("goddard %s: %+v, want a failure with %q", line, got, want)
+		}
+	}
+}
