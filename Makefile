@@ -1,6 +1,6 @@
 # Run make without arguments for the list of targets.
 .DEFAULT_GOAL := help
-.PHONY: help packages build test test-all test-macos test-macos-all test-long test-packages test-alerts test-programs race race-packages race-all lint lint-tools lint-modules lint-scripts fuzz mutants test-mutants e2e upgrade soak overload simulation model crash faults disk console screenshots databases interop conformance kafka kafka-long s3 chart containers docs site bench compare test-compare
+.PHONY: help packages build test test-all test-macos test-macos-all test-long test-packages test-alerts test-programs race race-packages race-all lint lint-tools lint-modules lint-scripts fuzz mutants test-mutants e2e upgrade soak overload simulation model crash faults disk console screenshots databases interop conformance kafka kafka-long s3 chart containers docs site bench breadth compare test-compare
 
 GO ?= go
 PROMTOOL ?= promtool
@@ -251,6 +251,12 @@ $(CURDIR)/bin/mdbook/bin/mdbook:
 compare: build bin/kafka ## measure Goddard next to Kafka and NATS; COMPARE=arguments, such as -help; needs Linux, a JDK and Maven
 	CGO_ENABLED=0 $(GO) build -C tools/compare -o $(CURDIR)/bin/ . github.com/nats-io/nats-server/v2
 	bin/compare -plot bin/latency.svg $(COMPARE)
+
+breadth: build ## measure many features, each next to its reference; BREADTH=arguments, such as -help; needs Linux
+	CGO_ENABLED=0 $(GO) build -C tools/compare -o $(CURDIR)/bin/ .
+	CGO_ENABLED=0 $(GO) build -C tools/rmqload -o $(CURDIR)/bin/ .
+	CGO_ENABLED=0 $(GO) build -C tools -o $(CURDIR)/bin/ ./grpcload
+	bin/compare breadth $(BREADTH)
 
 bin/kafka: tools/compare/pom.xml
 	rm -rf $@ $@.new

@@ -42,6 +42,22 @@ func TestRound(t *testing.T) {
 	}
 }
 
+func TestChosenCellsBringTheirReferences(t *testing.T) {
+	chosen, err := choose(setups, "segments,import")
+	var names []string
+	for _, u := range chosen {
+		for _, c := range u.cells {
+			names = append(names, c.name)
+		}
+	}
+	if got := fmt.Sprint(names); got != "[produce-file import pull segments]" || err != nil {
+		t.Errorf("cells %s, error %v", got, err)
+	}
+	if _, err := choose(setups, "send,sned"); err == nil {
+		t.Error("an unknown cell is accepted")
+	}
+}
+
 func TestPlot(t *testing.T) {
 	middle := medians([]figures{{rate: 1, p99: 10}, {rate: 10_000, p99: 99}, {rate: 20_000, p99: 2}})
 	svg := plot([]result{

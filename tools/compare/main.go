@@ -7,6 +7,8 @@
 // Each system has three servers on loopback, with three replicas of each message. Four producers send through the
 // system's Go client, and one consumer receives. All systems stay started, warm up, and then take turns at each load:
 // at fixed rates, of which those count that a system sustains, and as fast as the producers can send.
+//
+// "compare breadth" measures many features of one Goddard server instead, see breadth.go.
 package main
 
 import (
@@ -81,13 +83,16 @@ func main() {
 }
 
 func run() error {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	debug.SetGCPercent(800) // the heap is tiny, and collections would take the processors from the servers
+	if len(os.Args) > 1 && os.Args[1] == "breadth" {
+		return breadth(ctx, os.Args[2:])
+	}
 	o, err := parseOptions(os.Args[1:])
 	if err != nil {
 		return err
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	debug.SetGCPercent(800) // the heap is tiny, and collections would take the processors from the servers
 	results, err := measure(ctx, o)
 	if err != nil {
 		return err

@@ -5,7 +5,7 @@
 // clients make: one message in a send, up to 32 in a receive, one in an ack.
 //
 //	grpcload send    -addr HOST:PORT -topic T -conns C -depth D -size B -secs S [-pid P,P]
-//	grpcload receive -addr HOST:PORT -topic T -group G -conns C -depth D -size B -secs S [-n N] [-pid P,P]
+//	grpcload receive -addr HOST:PORT -topic T -group G -conns C -depth D -size B -secs S [-n N] [-push] [-pid P,P]
 //	grpcload null    -addr HOST:PORT -size B -secs S    a server that only answers: the ceiling of grpc-go on this machine
 //
 // The topic must exist (rmqload topic). receive wants a backlog, and counts a message when its ack is answered; its
@@ -50,6 +50,7 @@ var (
 	limit     = flag.Int64("n", 0, "end early after so many messages (0: never)")
 	batch     = flag.Int("max", 32, "messages per receive")
 	invisible = flag.Duration("invisible", time.Hour, "invisible time of received messages")
+	push      = flag.Bool("push", false, "receive as a push consumer, whose messages the server keeps invisible")
 	pids      = flag.String("pid", "", "pids of the server, comma separated, for their CPU and memory")
 	key       = flag.String("key", "", "USER:SECRET with which calls are signed")
 )
@@ -177,14 +178,18 @@ func send() {
 
 func receive() {
 	g, all := &pb.Resource{Name: *group}, &pb.FilterExpression{Type: pb.FilterType_TAG, Expression: "*"}
-	clients := connect(&pb.Settings{ClientType: pb.ClientType_SIMPLE_CONSUMER.Enum(),
+	kind := pb.ClientType_SIMPLE_CONSUMER
+	if *push {
+		kind = pb.ClientType_PUSH_CONSUMER
+	}
+	clients := connect(&pb.Settings{ClientType: kind.Enum(),
 		PubSub: &pb.Settings_Subscription{Subscription: &pb.Subscription{Group: g, LongPollingTimeout: durationpb.New(pollTime),
 			Subscriptions: []*pb.SubscriptionEntry{{Topic: &pb.Resource{Name: *topic}, Expression: all}}}}})
 	var seen sync.Map
 	measure("receive", clients, func(ctx context.Context, c *client, t *tally) {
 		start := time.Now()
 		messages, err := c.receive(ctx, &pb.ReceiveMessageRequest{Group: g, MessageQueue: c.nextQueue(), FilterExpression: all,
-			BatchSize: int32(*batch), InvisibleDuration: durationpb.New(*invisible), LongPollingTimeout: durationpb.New(pollTime)})
+			AutoRenew: *push, BatchSize: int32(*batch), InvisibleDuration: durationpb.New(*invisible), LongPollingTimeout: durationpb.New(pollTime)})
 		if err != nil {
 			t.add(start, err)
 		}

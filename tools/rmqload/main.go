@@ -480,8 +480,8 @@ func send() {
 		return float64(all[min(len(all)-1, int(p*float64(len(all))))]) / 1000
 	}
 	msgs := float64(n * int64(*batch))
-	fmt.Printf("send conns=%d depth=%d size=%d batch=%d secs=%.1f msgs_per_s=%.0f mb_per_s=%.1f bad=%d p50_ms=%.3f p99_ms=%.3f p999_ms=%.3f max_ms=%.3f\n",
-		*conns, *depth, *size, *batch, el, msgs/el, msgs*float64(*size)/el/1e6, bad.Load(), q(.5), q(.99), q(.999), q(1))
+	fmt.Printf("send conns=%d depth=%d size=%d batch=%d secs=%.1f msgs_per_s=%.0f mb_per_s=%.1f bad=%d p50_ms=%.3f p99_ms=%.3f p999_ms=%.3f max_ms=%.3f total=%.0f\n",
+		*conns, *depth, *size, *batch, el, msgs/el, msgs*float64(*size)/el/1e6, bad.Load(), q(.5), q(.99), q(.999), q(1), msgs)
 	codes.Range(func(k, v any) bool { fmt.Println("  code", k, v.(*atomic.Int64).Load()); return true })
 	if *pid != "" {
 		fmt.Printf("server_cpu_us_per_msg=%.2f ", used/msgs*1e6)

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package main
+
+import (
+	"fmt"
+	"time"
+)
+
+const (
+	lineCount   = 100_000 // in the file "lines", each of 190 bytes
+	deadLetters = 10_000
+	manyTopics  = 5000
+	idleSeconds = 20 // covers two rounds of cleaning
+)
+
+var (
+	// fillSmall gives the topic "small" 400,000 messages.
+	fillSmall = shell(0, `"$G" topic create small --retention 30d && "$G" produce small -q --file lines --count 4`)
+	newGroup  = shell(0, `"$G" group create $NEW && "$G" offset reset $NEW plain --to beginning --yes`)
+	pullSmall = shell(0, `rmqload pull -addr $BROKER -topic small && rmqload pull -addr $BROKER -topic small`)
+	pullOne   = shell(0, `rmqload pull -addr $BROKER -topic small -max 1 -secs 1`)
+)
+
+// setups holds all cells. The unit of a cell is a message, unless a comment names another.
+var setups = []setup{
+	{
+		prepare: []step{shell(0, `"$G" topic create out`)},
+		cells: []cell{
+			{name: "send", load: shell(0, `rmqload send -addr $BROKER -topic out -conns 16 -depth 1 -secs 1`)},
+			{name: "batch", load: shell(0, `rmqload send -addr $BROKER -topic out -conns 4 -depth 1 -size 100 -batch 100 -secs 1`)},
+			{name: "http-send", reference: "send", load: httpSend(1, 1024)},
+			{name: "http-batch", reference: "batch", load: httpSend(100, 100)},
+			{name: "grpc-send", reference: "send", load: shell(0, `grpcload send -addr $GRPC -topic out -depth 4 -secs 1`)},
+			{name: "kafka-produce", reference: "batch", load: kafkaProduce("out")},
+		},
+	},
+	{
+		prepare: []step{
+			shell(0, `"$G" topic create out source && head -20000 lines >part && "$G" produce source -q --file part`),
+			shell(0, `"$G" topic export source --file export.jsonl`),
+			bury,
+		},
+		cells: []cell{
+			{name: "produce-file", load: shell(lineCount, `"$G" produce out -q --file lines`)},
+			{name: "produce-pipe", reference: "produce-file", load: shell(20_000, `cat part | "$G" produce out -q`)},
+			{name: "import", reference: "produce-file", load: shell(20_000, `"$G" topic import out export.jsonl`)},
+			{name: "resend", reference: "produce-file", load: shell(deadLetters, `"$G" dlq resend dead --all --again --to-group >resent`)},
+		},
+	},
+	{
+		prepare: []step{fillSmall},
+		cells: []cell{
+			{name: "pull", load: pullSmall},
+			{name: "pull-one", load: pullOne},
+			{name: "push", reference: "pull", load: consume(false)},
+			{name: "broadcast", reference: "push", load: consume(true)},
+			{name: "kafka-fetch", reference: "pull", load: kafkaFetch},
+			{name: "export", reference: "pull", load: shell(4*lineCount, `"$G" topic export small >/dev/null`)},
+		},
+	},
+	{
+		prepare: []step{shell(0, `"$G" topic create plain && grpcload send -addr $GRPC -topic plain -depth 16 -n 40000 -secs 60`)},
+		cells: []cell{
+			{name: "grpc-receive", before: newGroup, load: shell(0, `grpcload receive -addr $GRPC -topic plain -group $NEW -n 20000`)},
+			{name: "grpc-push", reference: "grpc-receive", before: newGroup,
+				load: shell(0, `grpcload receive -addr $GRPC -topic plain -group $NEW -n 20000 -push`)},
+			{name: "http-receive", reference: "grpc-receive", load: httpReceive},
+			{name: "lite", reference: "grpc-receive", before: shell(0, `rmqload fill -addr $BROKER -topic $NEW -lite -n 1000 -to 30`),
+				load: shell(0, `rmqload drain -addr $BROKER -topic $NEW -lite -n 1000 -to 30`)},
+		},
+	},
+	{
+		prepare: []step{
+			shell(0, `"$G" topic create plain && grpcload send -addr $GRPC -topic plain -size 131072 -n 2500 -secs 60`),
+			shell(0, `"$G" topic create huge && grpcload send -addr $GRPC -topic huge -size 3145728 -n 100 -secs 60`),
+		},
+		cells: []cell{
+			{name: "pull-128k", load: shell(0, `for i in 1 2 3; do rmqload pull -addr $BROKER -topic plain; done`)},
+			{name: "pull-3m", load: shell(0, `for i in 1 2 3; do rmqload pull -addr $BROKER -topic huge; done`)},
+			{name: "grpc-128k", reference: "pull-128k", before: newGroup,
+				load: shell(0, `grpcload receive -addr $GRPC -topic plain -group $NEW -size 131072 -n 2000`)},
+		},
+	},
+	{
+		flags:   []string{"--set", "mappedFileSizeCommitLog=33554432", "--set", "cleanResourceInterval=1000"},
+		prepare: []step{fillSmall, moveToSegments},
+		cells: []cell{
+			{name: "segments", reference: "pull", load: pullSmall},
+			{name: "segments-one", reference: "pull-one", load: pullOne},
+		},
+	},
+	{
+		prepare: []step{shell(0, fmt.Sprint(`rmqload fill -addr $BROKER -topic t -queues 4 -n `, 4*manyTopics)), leaveUnread},
+		cells: []cell{
+			{name: "scrape", load: scrape}, // The unit is a scrape.
+			// The unit is a second. A master looks for backlogs without consumers only after its first minute.
+			{name: "idle", before: awaitAge(70 * time.Second), load: shell(idleSeconds, fmt.Sprint("sleep ", idleSeconds))},
+		},
+	},
+}

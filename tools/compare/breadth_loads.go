@@ -1,0 +1,323 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package main
+
+// This file has the server of the cells, and those loads that no other program provides.
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+const brokerPort, grpcPort = 10911, 8081
+
+var serverPorts = []int{nameServerPort, healthPort, brokerPort, grpcPort, kafkaPort}
+
+// server is a single Goddard server, on the first host of its cluster.
+type server struct {
+	*cluster
+	ctx      context.Context // ends with the measurement
+	program  string
+	password string // of the console
+	started  time.Time
+	rounds   int
+	took     time.Duration // is the length of the last round
+}
+
+func (s *server) addr(port int) string { return s.addresses(port)[0] }
+
+// fresh returns a name for a topic or group that differs in each round.
+func (s *server) fresh() string { return fmt.Sprint("round", s.rounds) }
+
+// start starts the server, and prepares it.
+func (s *server) start(u setup) error {
+	host := s.hosts[0]
+	args := []string{"server", "--listen", host, "--data", filepath.Join(s.dir, "data"), "--kafka-listen", s.addr(kafkaPort),
+		"--set", fmt.Sprint("mappedFileSizeCommitLog=", logFileBytes)}
+	if len(u.flags) > 0 { // They have their own size of log files.
+		args = append(args[:len(args)-2], u.flags...)
+	}
+	s.started = time.Now()
+	if err := s.launch(host, s.program, args...); err != nil {
+		return err
+	}
+	if err := retry(s.ctx, func(context.Context) error { return ready(s.addr(healthPort)) }); err != nil {
+		return err
+	}
+	out, err := s.run(`"$G" console password --data data`)
+	found := regexp.MustCompile(`password (\S+)`).FindSubmatch(out)
+	if found == nil {
+		return fmt.Errorf("no password in %q: %w", out, err)
+	}
+	s.password = string(found[1])
+	var lines bytes.Buffer
+	for range lineCount {
+		lines.WriteString(strings.Repeat(rand.Text(), 8)[:190] + "\n")
+	}
+	err = os.WriteFile(filepath.Join(s.dir, "lines"), lines.Bytes(), 0o644)
+	for _, prepare := range u.prepare {
+		if err == nil {
+			_, err = prepare(s)
+		}
+	}
+	return err
+}
+
+// run runs a script in the directory of the server, and returns its output.
+func (s *server) run(script string) ([]byte, error) {
+	cmd := exec.CommandContext(s.ctx, "sh", "-ec", script)
+	cmd.Dir = s.dir
+	cmd.Env = append(os.Environ(), "PATH="+s.bin+":"+os.Getenv("PATH"), "G="+s.program, "NEW="+s.fresh(),
+		"NAMESRV_ADDR="+s.addr(nameServerPort), "BROKER="+s.addr(brokerPort), "GRPC="+s.addr(grpcPort))
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w: %s", script, err, out)
+	}
+	return out, nil
+}
+
+// printedCount matches the number of messages in the output of rmqload and grpcload.
+var printedCount = regexp.MustCompile(` (?:total|msgs)=(\d+)`)
+
+// shell returns a step that runs a script. Its result is count, plus the numbers that the script prints.
+func shell(count int, script string) step {
+	return func(s *server) (int, error) {
+		out, err := s.run(script)
+		sum := count
+		for _, found := range printedCount.FindAllSubmatch(out, -1) {
+			n, _ := strconv.Atoi(string(found[1]))
+			sum += n
+		}
+		return sum, err
+	}
+}
+
+var httpClient = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 16}, Timeout: patience}
+
+// request returns the body of a successful response of the console's port.
+func (s *server) request(method, path string, body []byte) ([]byte, error) {
+	req, err := http.NewRequestWithContext(s.ctx, method, "http://"+s.addr(healthPort)+path, bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	req.SetBasicAuth("admin", s.password)
+	resp, err := httpClient.Do(req)
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+	answer, err := io.ReadAll(resp.Body)
+	if resp.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("%s: %s: %.200s", path, resp.Status, answer)
+	}
+	return answer, err
+}
+
+// repeat calls f on some goroutines, for a second or until the results add up to most. It returns their sum.
+func repeat(goroutines, most int, f func() (int, error)) (int, error) {
+	var sum atomic.Int64
+	var all sync.WaitGroup
+	errs := make([]error, goroutines)
+	end := time.Now().Add(time.Second)
+	for i := range errs {
+		all.Go(func() {
+			for n := 0; errs[i] == nil && time.Now().Before(end) && sum.Load() < int64(most); sum.Add(int64(n)) {
+				n, errs[i] = f()
+			}
+		})
+	}
+	all.Wait()
+	return int(sum.Load()), errors.Join(errs...)
+}
+
+// httpSend sends requests with count messages of a size.
+func httpSend(count, size int) step {
+	path, senders := "/api/v1/topics/out/messages", 16
+	body := fmt.Sprintf(`{"keys":"k","body":%q}`, strings.Repeat("x", size))
+	if count > 1 {
+		path, senders = path+"/batch", 4
+		body = `{"messages":[` + strings.Repeat(body+",", count-1) + body + "]}"
+	}
+	return func(s *server) (int, error) {
+		return repeat(senders, 1e6, func() (int, error) {
+			answer, err := s.request("POST", path, []byte(body))
+			return bytes.Count(answer, []byte(`"id":`)), err
+		})
+	}
+}
+
+func httpReceive(s *server) (int, error) {
+	group := "/api/v1/groups/" + s.fresh()
+	return repeat(4, 35_000, func() (int, error) {
+		var got struct{ Messages []struct{ Receipt string } }
+		answer, err := s.request("POST", group+"/receive", []byte(`{"topic":"plain","waitSeconds":1}`))
+		if err == nil {
+			err = json.Unmarshal(answer, &got)
+		}
+		if err != nil {
+			return 0, err
+		}
+		var receipts []string
+		for _, m := range got.Messages {
+			receipts = append(receipts, m.Receipt)
+		}
+		body, _ := json.Marshal(map[string]any{"receipts": receipts})
+		_, err = s.request("POST", group+"/acknowledge", body)
+		return len(receipts), err
+	})
+}
+
+func scrape(s *server) (int, error) {
+	return repeat(1, 100, func() (int, error) {
+		_, err := s.request("GET", "/metrics", nil)
+		return 1, err
+	})
+}
+
+func kafkaProduce(topic string) step {
+	return func(s *server) (int, error) {
+		k, err := kgo.NewClient(kgo.SeedBrokers(s.addr(kafkaPort)), kgo.DefaultProduceTopic(topic), kgo.ProducerBatchCompression(kgo.NoCompression()))
+		if err != nil {
+			return 0, err
+		}
+		defer k.Close()
+		const count = 300_000
+		results := kgo.AbortingFirstErrPromise(k)
+		value := make([]byte, 100)
+		for range count {
+			k.Produce(s.ctx, kgo.SliceRecord(value), results.Promise())
+		}
+		return count, results.Err()
+	}
+}
+
+func kafkaFetch(s *server) (count int, err error) {
+	k, err := kgo.NewClient(kgo.SeedBrokers(s.addr(kafkaPort)), kgo.ConsumeTopics("small"))
+	if err != nil {
+		return 0, err
+	}
+	defer k.Close()
+	ctx, cancel := context.WithTimeout(s.ctx, patience)
+	defer cancel()
+	for count < 4*lineCount && err == nil {
+		fetches := k.PollFetches(ctx)
+		count += fetches.NumRecords()
+		err = fetches.Err()
+	}
+	return count, err
+}
+
+// handle runs a consumer of Goddard's client until it has answered count messages of a topic with result.
+func (s *server) handle(group, topic string, count int, result error, options ...client.ConsumerOption) (int, error) {
+	ctx, cancel := context.WithTimeout(s.ctx, patience)
+	defer cancel()
+	var handled atomic.Int64
+	handler := func(context.Context, *client.Received) error {
+		if handled.Add(1) == int64(count) {
+			cancel()
+		}
+		return result
+	}
+	c, err := client.NewConsumer(group, append(options, client.NameServers(s.addr(nameServerPort)),
+		client.Subscribe(topic, client.Tags("*"), handler), client.StartAt(client.Beginning()))...)
+	if err != nil {
+		return 0, err
+	}
+	if err := c.Run(ctx); handled.Load() < int64(count) {
+		return 0, fmt.Errorf("only %d messages have arrived: %w", handled.Load(), errors.Join(err, ctx.Err()))
+	}
+	return count, nil
+}
+
+func consume(broadcast bool) step {
+	return func(s *server) (int, error) {
+		if broadcast {
+			return s.handle(s.fresh(), "small", 4*lineCount, nil, client.Broadcast(), client.OffsetDir(s.dir))
+		}
+		return s.handle(s.fresh(), "small", 4*lineCount, nil)
+	}
+}
+
+// bury gives the group "dead" its dead letters.
+func bury(s *server) (int, error) {
+	if _, err := s.run(fmt.Sprintf(`"$G" topic create doomed && head -%d lines >few && "$G" produce doomed -q --file few`, deadLetters)); err != nil {
+		return 0, err
+	}
+	return s.handle("dead", "doomed", deadLetters, client.DeadLetter(errors.New("on purpose")), client.Logger(slog.New(slog.DiscardHandler)))
+}
+
+// moveToSegments lets the log files expire, so that a topic with a long retention time leaves the log.
+func moveToSegments(s *server) (int, error) {
+	hour := time.Now().Hour()
+	files, _ := filepath.Glob(filepath.Join(s.dir, "data/store/commitlog/[0-9]*[0-9]"))
+	_, err := s.run(fmt.Sprintf(`"$G" topic create out && "$G" produce out -q --file lines --count 3
+		"$G" config set fileReservedTime=0 'deleteWhen=%02d;%02d' --force`, hour, (hour+1)%24))
+	if err != nil {
+		return 0, err
+	}
+	return 0, retry(s.ctx, func(context.Context) error {
+		if _, err := os.Stat(files[len(files)-1]); err == nil {
+			return errors.New("the log still has the messages")
+		}
+		return nil
+	})
+}
+
+// leaveUnread gives each of the many topics a group that has read nothing.
+func leaveUnread(s *server) (int, error) {
+	groups := "groups:\n"
+	for i := range manyTopics {
+		groups += fmt.Sprintf("  - name: g%d\n", i)
+	}
+	if err := os.WriteFile(filepath.Join(s.dir, "groups.yaml"), []byte(groups), 0o644); err != nil {
+		return 0, err
+	}
+	if _, err := s.run(`"$G" cluster apply groups.yaml >applied`); err != nil {
+		return 0, err
+	}
+	a, err := admin.New(admin.Config{NameServers: []string{s.addr(nameServerPort)}, Timeout: patience})
+	if err != nil {
+		return 0, err
+	}
+	defer a.Close()
+	for i := 0; i < 4*manyTopics && err == nil; i++ {
+		req := &remoting.Command{Code: protocol.UpdateConsumerOffset}
+		req.Fields.Add("consumerGroup", fmt.Sprint("g", i/4))
+		req.Fields.Add("topic", fmt.Sprint("t", i/4))
+		req.Fields.Add("queueId", strconv.Itoa(i%4))
+		req.Fields.Add("commitOffset", "0")
+		_, err = a.Ask(s.ctx, s.addr(brokerPort), req)
+	}
+	return 0, err
+}
+
+func awaitAge(age time.Duration) step {
+	return func(s *server) (int, error) {
+		time.Sleep(time.Until(s.started.Add(age)))
+		return 0, nil
+	}
+}
