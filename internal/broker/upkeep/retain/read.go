@@ -83,8 +83,10 @@ func (s *Segments) readBlockAt(r Range, offset int64) (records []byte, next int6
 	if b.positions.Last < hidden {
 		return nil, b.Next, nil
 	}
-	if records, err = s.records(b); err != nil {
-		return nil, 0, err
+	if records = s.bookmarks.find(b, offset); records == nil {
+		if records, err = s.records(b); err != nil {
+			return nil, 0, err
+		}
 	}
 	skipped := 0
 	err = eachEntry(r.Topic, records, func(e *entry) bool {
@@ -94,6 +96,9 @@ func (s *Segments) readBlockAt(r Range, offset int64) (records []byte, next int6
 		skipped += len(e.bytes)
 		return true
 	})
+	if err == nil && len(records) <= blockBytes { // A larger block has one record.
+		s.bookmarks.put(bookmark{b, offset, records[skipped:]})
+	}
 	return records[skipped:], b.Next, err
 }
 

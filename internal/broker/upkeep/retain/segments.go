@@ -71,6 +71,7 @@ type Segments struct {
 	shelf     *shelf
 	holes     holes
 	recent    recentBlocks
+	bookmarks bookmarks
 	verdict   atomic.Pointer[diskshare.Verdict]
 	shared    atomic.Int64 // is the result of SharedBytes
 	sizes     logSizes
