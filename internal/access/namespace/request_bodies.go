@@ -68,10 +68,11 @@ func fullLocks(t *translation, b *protocol.LockBatchBody) {
 }
 
 func fullAcks(t *translation, b *protocol.BatchAckBody) {
-	for i := range b.Acks {
-		ack := &b.Acks[i]
-		t.topicOfGroup(&ack.Topic, ack.ConsumerGroup)
-		t.group(&ack.ConsumerGroup)
+	for _, acks := range [][]protocol.BatchAck{b.Acks, b.Reported} {
+		for i := range acks {
+			t.topicOfGroup(&acks[i].Topic, acks[i].ConsumerGroup)
+			t.group(&acks[i].ConsumerGroup)
+		}
 	}
 }
 

@@ -20,6 +20,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/tidwall/gjson"
+
 	"github.com/goddard-mq/goddard/internal/access/audit"
 	"github.com/goddard-mq/goddard/internal/console/apierror"
 	"github.com/goddard-mq/goddard/internal/text/textfile"
@@ -34,14 +36,14 @@ func (o *Operation) Decode(w http.ResponseWriter, r *http.Request, now time.Time
 		return nil, err
 	}
 	times := map[string]time.Time{}
-	for _, f := range ParametersOf(o.In) {
-		name, field := NameOf(f), in.Elem().FieldByIndex(f.Index)
+	for _, f := range o.Parameters() {
+		name, field := f.Name, in.Elem().FieldByIndex(f.Index)
 		texts := values[name]
-		if strings.Contains(o.Path, "{"+name+"}") {
+		if strings.Contains(o.Path, f.wildcard) {
 			texts = []string{r.PathValue(name)}
 		}
 		if len(texts) > 0 && !(len(texts) == 1 && texts[0] == "") {
-			clock := textvalue.Clock{Now: now, Ahead: f.Tag.Get("time") == "ahead"}
+			clock := textvalue.Clock{Now: now, Ahead: f.ahead}
 			parseTime := clock.Time
 			if name == "until" {
 				parseTime = clock.End
@@ -55,16 +57,16 @@ func (o *Operation) Decode(w http.ResponseWriter, r *http.Request, now time.Time
 				return nil, apierror.Invalid("%s: %v", name, err)
 			}
 		}
-		if f.Tag.Get("need") != "" && field.IsZero() {
+		if f.needed && field.IsZero() {
 			return nil, apierror.Invalid("%s is missing", name)
 		}
-		if f.Tag.Get("selects") != "" && field.Len() == 0 && (!field.IsNil() || len(texts) > 0) {
+		if f.selects && field.Len() == 0 && (!field.IsNil() || len(texts) > 0) {
 			return nil, apierror.Invalid("%s is empty: name at least one, or omit it to select all", name)
 		}
-		if allowed := f.Tag.Get("enum"); allowed != "" && !field.IsZero() && !slices.Contains(strings.Split(allowed, "|"), field.String()) {
+		if allowed := f.enum; allowed != "" && !field.IsZero() && !slices.Contains(strings.Split(allowed, "|"), field.String()) {
 			return nil, apierror.Invalid("%s=%s: want one of %s", name, field.String(), strings.ReplaceAll(allowed, "|", ", "))
 		}
-		if t, ok := field.Interface().(time.Time); ok {
+		if t, ok := reflect.TypeAssert[time.Time](field); ok {
 			times[name] = t
 		}
 	}
@@ -81,11 +83,6 @@ func QueryNames(t reflect.Type) []string {
 		names = append(names, NameOf(f))
 	}
 	return append(names, commonNames...)
-}
-
-// ParametersOf returns the fields of a struct that are parameters.
-func ParametersOf(t reflect.Type) []reflect.StructField {
-	return slices.DeleteFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool { return f.Anonymous || NameOf(f) == "" })
 }
 
 // read returns the parameters of a request that are texts: its query, its form, or the times in its JSON. The rest of JSON is stored in in.
@@ -124,7 +121,7 @@ func (o *Operation) read(w http.ResponseWriter, r *http.Request, in any) (url.Va
 
 // checkQuery refuses a change whose query has a parameter that would be ignored, because it may be meant to limit the change.
 func (o *Operation) checkQuery(query url.Values, hasBody bool) error {
-	if !o.strict && !o.Changes() {
+	if len(query) == 0 || (!o.strict && !o.Changes()) {
 		return nil
 	}
 	known := QueryNames(o.In)
@@ -150,21 +147,28 @@ func (o *Operation) readJSON(body []byte, in any) (url.Values, error) {
 	if !utf8.Valid(body) { // package json would replace the characters
 		return nil, errors.New("it is not UTF-8: convert it, or send the bytes of a message in bodyBase64")
 	}
+	if err := o.checkLists(body); err != nil {
+		return nil, err
+	}
+	if decodeStrictly(body, in) == nil { // Most requests have no value that needs a conversion.
+		return nil, nil
+	}
+	reflect.ValueOf(in).Elem().SetZero()
 	var members map[string]json.RawMessage
 	if err := json.Unmarshal(body, &members); err != nil {
 		return nil, inJSONTerms(err)
 	}
 	times, changed := url.Values{}, false
-	for _, f := range ParametersOf(o.In) {
+	for _, f := range o.Parameters() {
 		for name, value := range members {
 			switch {
-			case !strings.EqualFold(name, NameOf(f)):
+			case !strings.EqualFold(name, f.Name):
 			case f.Type == reflect.TypeFor[time.Time]():
 				var text string
 				if json.Unmarshal(value, &text) != nil {
 					text = string(value) // a number
 				}
-				times.Set(NameOf(f), text)
+				times.Set(f.Name, text)
 				members[name], changed = json.RawMessage("null"), true
 			case wholeNumber.Match(value):
 				members[name], changed = wholeNumber.ReplaceAll(value, []byte("$1")), true
@@ -174,9 +178,36 @@ func (o *Operation) readJSON(body []byte, in any) (url.Values, error) {
 	if changed {
 		body, _ = json.Marshal(members) // cannot fail: the members were just parsed
 	}
+	return times, inJSONTerms(decodeStrictly(body, in))
+}
+
+// decodeStrictly is like json.Unmarshal, but refuses unknown fields.
+func decodeStrictly(body []byte, in any) error {
 	decoder := json.NewDecoder(bytes.NewReader(body))
 	decoder.DisallowUnknownFields()
-	return times, inJSONTerms(decoder.Decode(in))
+	if err := decoder.Decode(in); err != nil {
+		return err
+	}
+	if len(bytes.Trim(body[decoder.InputOffset():], " \t\r\n")) > 0 {
+		return errors.New("text follows the object")
+	}
+	return nil
+}
+
+// checkLists refuses a list that is too long before it is decoded, because a decoded element can be far larger than its JSON.
+func (o *Operation) checkLists(body []byte) (err error) {
+	for _, f := range o.Parameters() {
+		if f.most == 0 {
+			continue
+		}
+		gjson.ParseBytes(body).ForEach(func(name, list gjson.Result) bool {
+			if n := list.Get("#").Int(); n > f.most && strings.EqualFold(name.Str, f.Name) {
+				err = fmt.Errorf("%s has %d elements: send at most %d in one request", f.Name, n, f.most)
+			}
+			return err == nil
+		})
+	}
+	return err
 }
 
 // inJSONTerms replaces the names of Go types in an error about a value of the wrong type.
@@ -200,15 +231,6 @@ func inJSONTerms(err error) error {
 	}
 	field := wrong.Field[strings.LastIndexByte(wrong.Field, '.')+1:] // without the names of embedded structs
 	return fmt.Errorf("%s: want %s, got %s", cmp.Or(field, "the body"), want, audit.Shortened(wrong.Value, 100))
-}
-
-// NameOf returns the name of a field in requests and JSON, "" if it is not part of them.
-func NameOf(f reflect.StructField) string {
-	name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-	if name == "-" {
-		return ""
-	}
-	return name
 }
 
 // set sets a field from texts of a form or query.

@@ -16,12 +16,12 @@ import (
 func (c *Call) AcceptKafkaNames(o *Operation, in any) {
 	creates := o.Method == http.MethodPost && (o.Path == "/topics" || o.Path == "/groups")
 	parameters := reflect.ValueOf(in).Elem()
-	for _, f := range reflect.VisibleFields(parameters.Type()) {
+	for _, f := range o.Parameters() {
 		if f.Type.Kind() != reflect.String {
 			continue
 		}
 		field := parameters.FieldByIndex(f.Index)
-		key, name := NameOf(f), field.String()
+		key, name := f.Name, field.String()
 		isGroup := key == "laneOf" || (key == "group" && o.Section() != "transactions") // Kafka has no producer groups.
 		switch {
 		case key == "resource":

@@ -69,8 +69,8 @@ func (c *Call) EnterNamespace(r *http.Request, o *Operation, in any) error {
 	creates := o.Method == http.MethodPost && (o.Path == "/topics" || o.Path == "/groups")
 	topics := accessadmin.TopicsIn(r.Context(), c.Admin, c.Target, name, c.Snap.Topics)
 	parameters := reflect.ValueOf(in).Elem()
-	for _, f := range reflect.VisibleFields(parameters.Type()) {
-		if key := NameOf(f); key != "topic" && key != "group" && key != "laneOf" && (key != "name" || !creates) {
+	for _, f := range o.Parameters() {
+		if key := f.Name; key != "topic" && key != "group" && key != "laneOf" && (key != "name" || !creates) {
 			continue
 		}
 		field := parameters.FieldByIndex(f.Index)

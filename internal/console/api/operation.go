@@ -39,6 +39,7 @@ const maxPlainBody = 256 << 10
 // requests or in the body of others. Tags of the fields: json is the name, doc describes it, enum lists the allowed values, and
 // need:"true" means that it must not be empty. With time:"ahead", a duration given as a time counts from now, not back from now.
 // A list with selects:"true" may be omitted, which selects everything, but must not be empty.
+// The tag most limits the length of a list in JSON.
 // A time called since must not be after one called until.
 func Operate[I, O any](route string, needs account.Role, action string, f func(context.Context, *Call, *I) (*O, error)) *Operation {
 	method, path, _ := strings.Cut(route, " ")

@@ -13,6 +13,7 @@ import (
 	"errors"
 	"net/http"
 	"net/netip"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -73,7 +74,7 @@ func (o *Operation) Require(k *auth.Check, n Subjects) {
 		} else if n.Topic != "" || n.Key != "" {
 			topic(auth.Sub, n.Topic)
 		}
-	case "POST /topics/{topic}/messages":
+	case "POST /topics/{topic}/messages", "POST /topics/{topic}/messages/batch":
 		topic(auth.Pub, n.Topic)
 	case "POST /messages/{topic}/{place}/resend":
 		topic(auth.Sub, n.Topic)
@@ -158,11 +159,7 @@ func (c *Call) CheckRights(o *Operation, params any) error {
 	if !restricted {
 		return nil
 	}
-	var n Subjects
-	data, err := json.Marshal(params)
-	if err == nil {
-		err = json.Unmarshal(data, &n)
-	}
+	n, err := subjectsOf(params)
 	if err != nil {
 		return err
 	}
@@ -171,7 +168,7 @@ func (c *Call) CheckRights(o *Operation, params any) error {
 	n.ConfinedTo = c.User.Namespace
 	o.Require(k, n)
 	holdsCopies := protocol.IsRetryTopic(n.Topic) || protocol.IsDeadLetterTopic(n.Topic)
-	if c.User.ByKey && strings.HasSuffix(o.Path, "/messages") && holdsCopies {
+	if c.User.ByKey && (strings.HasSuffix(o.Path, "/messages") || strings.HasSuffix(o.Path, "/messages/batch")) && holdsCopies {
 		// To send to a retry or dead-letter topic, the user needs the right to send (Pub) to all topics. A message in
 		// such a topic names its original topic in a property, and consumers treat it as a message of the named topic.
 		// The user could write any topic's name into that property.
@@ -181,6 +178,23 @@ func (c *Call) CheckRights(o *Operation, params any) error {
 		return apierror.Refused(http.StatusForbidden, "%v", e.Remark)
 	}
 	return nil
+}
+
+// subjectsOf returns those parameters of a request that Subjects has.
+func subjectsOf(params any) (n Subjects, err error) {
+	in := reflect.ValueOf(params).Elem()
+	wanted := parametersIn(reflect.TypeFor[Subjects]())
+	named := map[string]any{}
+	for _, f := range parametersIn(in.Type()) {
+		if slices.ContainsFunc(wanted, func(w Parameter) bool { return w.Name == f.Name }) {
+			named[f.Name] = in.FieldByIndex(f.Index).Interface()
+		}
+	}
+	data, err := json.Marshal(named)
+	if err == nil {
+		err = json.Unmarshal(data, &n)
+	}
+	return n, err
 }
 
 // MayRead reports whether the user may read the messages of a topic now.

@@ -34,13 +34,18 @@ func (c *Call) WithinQuota(count func(p *quota.Pass, now time.Time) error) error
 	return nil
 }
 
-// CountSend returns an error if the user may not send a message now.
-func (c *Call) CountSend(m *client.Message) error {
+// SizeOf returns the bytes with which a message counts against a quota.
+func SizeOf(m *client.Message) int {
 	size := len(m.Body) + len(m.Tag) + len(m.ShardingKey) + len(strings.Join(m.Keys, " "))
 	for name, value := range m.Properties {
 		size += len(name) + len(value)
 	}
-	return c.WithinQuota(func(p *quota.Pass, now time.Time) error { return p.Send(1, size, now) })
+	return size
+}
+
+// CountSend returns an error if the user may not send a message now.
+func (c *Call) CountSend(m *client.Message) error {
+	return c.WithinQuota(func(p *quota.Pass, now time.Time) error { return p.Send(1, SizeOf(m), now) })
 }
 
 // CountDelivered counts bytes that the user has received.

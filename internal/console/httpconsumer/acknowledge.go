@@ -7,12 +7,17 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"maps"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -30,10 +35,6 @@ type Outcome struct {
 func (s *Service) Acknowledge(ctx context.Context, o Outcome) (unknown []string, err error) {
 	reason, receipts := cmp.Or(o.Reason, "failed"), slices.Concat(o.Done, o.Failed)
 	valid, routes := make([]bool, len(receipts)), map[string][]admin.Broker{}
-	type numbered struct {
-		*delivery
-		i int
-	}
 	var popped []numbered
 	for i, text := range receipts {
 		r, ok := parseReceipt(text)
@@ -51,6 +52,9 @@ func (s *Service) Acknowledge(ctx context.Context, o Outcome) (unknown []string,
 		if at := slices.IndexFunc(brokers, func(b admin.Broker) bool { return b.Name == r.handle.Broker }); at >= 0 {
 			popped = append(popped, numbered{&delivery{r, s.admin, brokers[at], o.Group}, i})
 		}
+	}
+	if popped, err = ackTogether(ctx, popped, valid[:len(o.Done)]); err != nil {
+		return nil, err
 	}
 	_, err = admin.Change("acknowledge", popped, func(d numbered) (err error) {
 		if d.i < len(o.Done) {
@@ -72,6 +76,79 @@ func (s *Service) Acknowledge(ctx context.Context, o Outcome) (unknown []string,
 		}
 	}
 	return unknown, nil
+}
+
+// numbered is a delivery with the index of its receipt in a request.
+type numbered struct {
+	*delivery
+	i int
+}
+
+// ackTogether acknowledges the deliveries whose indexes valid has, with one request for each broker, and sets their elements
+// of valid. It returns the other deliveries, and those of brokers that refuse such a request.
+func ackTogether(ctx context.Context, popped []numbered, valid []bool) (rest []numbered, err error) {
+	byBroker := map[admin.Broker][]numbered{}
+	for _, d := range popped {
+		if d.i < len(valid) {
+			byBroker[d.broker] = append(byBroker[d.broker], d)
+		} else {
+			rest = append(rest, d)
+		}
+	}
+	refused, err := admin.Each("acknowledge", slices.Collect(maps.Keys(byBroker)), func(b admin.Broker) ([]numbered, error) {
+		all := byBroker[b]
+		body := javajson.Marshal(&protocol.BatchAckBody{BrokerName: b.Name, Reported: batchAcks(all)}, javajson.Bare)
+		resp, err := all[0].admin.ChangeMaster(ctx, &b, &remoting.Command{Code: protocol.BatchAckMessage, Body: body})
+		switch {
+		case hasCode(err, protocol.NoMessage, protocol.MessageIllegal, protocol.RequestCodeNotSupported):
+			return all, nil
+		case err != nil:
+			return nil, err
+		case len(resp.Body) != len(all):
+			return nil, fmt.Errorf("%s has returned %d results for %d receipts", b, len(resp.Body), len(all))
+		}
+		for n, d := range all {
+			valid[d.i] = resp.Body[n] == protocol.AckEnded
+		}
+		return nil, nil
+	})
+	if failure, ok := errors.AsType[*admin.PartialError](err); ok {
+		err = failure.Errs[0]
+	}
+	return append(rest, slices.Concat(refused...)...), err
+}
+
+// batchAcks returns entries that name the deliveries in their order.
+func batchAcks(all []numbered) (acks []protocol.BatchAck) {
+	var last *delivery
+	for _, d := range all {
+		h := &d.handle
+		if !d.follows(last) {
+			acks = append(acks, protocol.BatchAck{
+				ConsumerGroup: d.group, Topic: d.topic, Retry: strconv.Itoa(int(h.Retry)), QueueID: h.QueueID, StartOffset: h.Offset,
+				PopTime: h.PopTime, InvisibleTime: h.InvisibleTime, ReviveQueue: h.ReviveQueue,
+			})
+		}
+		a := &acks[len(acks)-1]
+		bit := h.Offset - a.StartOffset
+		if bit%8 == 0 {
+			a.Bits = append(a.Bits, 0)
+		}
+		a.Bits[bit/8] |= 1 << (bit % 8)
+		last = d.delivery
+	}
+	return acks
+}
+
+// follows reports whether d is the next message of the pop and the queue of last, which may be nil.
+func (d *delivery) follows(last *delivery) bool {
+	if last == nil || last.topic != d.topic {
+		return false
+	}
+	next := last.handle
+	next.Offset++
+	next.PhysicalOffset = d.handle.PhysicalOffset
+	return next == d.handle
 }
 
 // delivery is a popped message at its broker.

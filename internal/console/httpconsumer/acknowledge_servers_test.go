@@ -78,6 +78,28 @@ func TestFailedMessageReturnsOnlyOnce(t *testing.T) {
 	})
 }
 
+func TestEachReceiptOfARequestHasItsOwnResult(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r := start(t, false)
+		r.send(0, "a b c d e f g h i j")
+		receipts, err := r.receiveAs(r.a, Subscription{Group: "G", Topic: "T"})
+		if err != nil || len(receipts) != 10 {
+			t.Fatalf("%d messages: %v", len(receipts), err)
+		}
+		var done []string
+		for _, m := range receipts {
+			done = append(done, m.Receipt)
+		}
+		r.answer(r.a, done[8:9], nil, 0)
+		unknown, err := r.a.Acknowledge(t.Context(), Outcome{Group: "G", Done: append(done, done[2]), MayRead: readsEveryTopic})
+		if err != nil || !slices.Equal(unknown, []string{done[8], done[2]}) {
+			t.Errorf("unknown are %q: %v", unknown, err)
+		}
+		time.Sleep(ackTime)
+		r.getsNothing(r.a)
+	})
+}
+
 func TestOldReceiptSendsNothingBack(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		r := start(t, false)

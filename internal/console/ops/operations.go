@@ -41,6 +41,7 @@ func Operations() []*api.Operation {
 		api.Operate("DELETE /topics/{topic}", account.Manager, "delete a topic", topicops.DeleteTopic),
 		api.Operate("GET /topics/{topic}/tail", account.Viewer, "follow new messages (server-sent events)", messageops.TailTopic),
 		api.Operate("POST /topics/{topic}/messages", account.Operator, "send a message", messageops.SendMessage).Often().WithMessage(),
+		api.Operate("POST /topics/{topic}/messages/batch", account.Operator, "send many messages", messageops.SendBatch).Often().WithMessage(),
 
 		api.Operate("GET /messages", account.Viewer, "find messages", messageops.FindMessages).ShownBy("messages").FromBrokers(),
 		api.Operate("GET /messages/search", account.Viewer, "search a topic by content", messageops.ScanMessages).

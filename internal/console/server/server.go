@@ -236,7 +236,7 @@ func (s *Server) run(w *api.MeteredWriter, r *http.Request, o *api.Operation, u 
 		call.WarnAbsent()
 	}
 	if asked, ok := in.(api.Confirmable); o.Changes() && (!ok || !asked.IsDryRun()) {
-		entry := api.AuditEntry{Time: s.Now(), User: u.Name, Address: api.ClientOf(r).String(), Action: o.Action, Object: objectOf(o, r, in, call.Namespace), Details: detailsOf(in, call.Notes)}
+		entry := api.AuditEntry{Time: s.Now(), User: u.Name, Address: api.ClientOf(r).String(), Action: o.Action, Object: objectOf(o, r, in, call.Namespace), Details: detailsOf(o, in, call.Notes)}
 		_, _, hasPassword := r.BasicAuth()
 		hasToken := u.SingleSignOn() && u.Person.Login.IsZero()
 		if o.Frequent && (hasPassword || hasToken) {
@@ -274,23 +274,23 @@ func objectOf(o *api.Operation, r *http.Request, in any, inNamespace string) str
 }
 
 // detailsOf returns the parameters of a change and the notes about it for the audit log. Passwords and message bodies are left out.
-func detailsOf(in any, notes map[string]any) json.RawMessage {
+func detailsOf(o *api.Operation, in any, notes map[string]any) json.RawMessage {
 	if in == nil {
 		return nil
 	}
 	v := reflect.ValueOf(in).Elem()
 	fields := map[string]any{}
 	maps.Copy(fields, notes)
-	for _, f := range reflect.VisibleFields(v.Type()) {
+	for _, f := range o.Parameters() {
 		value := v.FieldByIndex(f.Index)
-		if name := api.NameOf(f); name == "" || f.Anonymous || f.Tag.Get("secret") != "" || value.IsZero() {
+		if f.Secret || value.IsZero() {
 			continue
 		}
-		fields[api.NameOf(f)] = value.Interface()
+		fields[f.Name] = value.Interface()
 		if value.Kind() == reflect.String {
-			fields[api.NameOf(f)] = audit.Shortened(value.String(), audit.MaxDetail)
+			fields[f.Name] = audit.Shortened(value.String(), audit.MaxDetail)
 		} else if data, err := json.Marshal(value.Interface()); err != nil || len(data) > audit.MaxDetail {
-			fields[api.NameOf(f)] = audit.Shortened(string(data), audit.MaxDetail)
+			fields[f.Name] = audit.Shortened(string(data), audit.MaxDetail)
 		}
 	}
 	if len(fields) == 0 {

@@ -100,7 +100,13 @@ type ChangeInvisibleResponse struct {
 type BatchAckBody struct {
 	Acks       []BatchAck `json:"acks"`
 	BrokerName string     `json:"brokerName,omitempty"`
+	// Reported counts if Acks is empty. The body of the response then has a byte for each message: AckEnded, or 0. A broker
+	// that does not know this field answers NO_MESSAGE. Goddard only.
+	Reported []BatchAck `json:"reportedAcks,omitempty"`
 }
+
+// AckEnded is the result for a message in BatchAckBody.Reported whose lease the request has ended.
+const AckEnded = 1
 
 // BatchAck acknowledges messages that one pop took from one queue.
 type BatchAck struct {

@@ -25,6 +25,10 @@ func TestApplicationUsesItsKeyOverHTTP(t *testing.T) {
 	expect(key, "/groups/billing/receive", `{"topic":"orders"}`, http.StatusOK)
 	expect(key, "/topics/salaries/messages", `{"body":"x"}`, http.StatusForbidden)
 	expect(key, "/topics/%25RETRY%25billing/messages", `{"body":"x"}`, http.StatusForbidden)
+	const batch = `{"messages":[{"body":"x"}]}`
+	expect(key, "/topics/orders/messages/batch", batch, http.StatusOK)
+	expect(key, "/topics/salaries/messages/batch", batch, http.StatusForbidden)
+	expect(key, "/topics/%25RETRY%25billing/messages/batch", batch, http.StatusForbidden)
 	expect(key, "/groups/billing/receive", `{"topic":"salaries"}`, http.StatusForbidden)
 	expect(key, "/groups/other/receive", `{"topic":"orders"}`, http.StatusForbidden)
 	expect(key, "/groups/other/acknowledge", `{}`, http.StatusForbidden)

@@ -7,6 +7,7 @@ import (
 	"context"
 	"math"
 	"math/bits"
+	"slices"
 
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -154,8 +155,9 @@ func (c chanWaiter) wait(ctx context.Context) error {
 // maxBatchAck is the largest number of messages in a batch ack.
 const maxBatchAck = 65536
 
-// StartBatchAck is like StartAck for many messages. As in RocketMQ, entries that end no lease are no error.
-func (s *Service) StartBatchAck(acks []protocol.BatchAck, w Waiter) error {
+// StartBatchAck is like StartAck for many messages. As in RocketMQ, entries that end no lease are no error. Unless results is
+// nil, it gets a byte for each message before w is notified, see protocol.BatchAckBody.Reported.
+func (s *Service) StartBatchAck(acks []protocol.BatchAck, results *[]byte, w Waiter) error {
 	count := 0
 	for i := range acks {
 		for _, b := range acks[i].Bits {
@@ -168,31 +170,43 @@ func (s *Service) StartBatchAck(acks []protocol.BatchAck, w Waiter) error {
 	case max(count, len(acks)) > maxBatchAck:
 		return protocol.Errorf(protocol.InvalidParameter, "a batch can acknowledge at most %d messages", maxBatchAck)
 	}
-	var woken []name
-	stale := false
-	for i := range acks {
-		a := &acks[i]
+	keys := make([]key, len(acks))
+	for i, a := range acks { // An invalid entry must fail the request before any lease has ended.
 		mark, _ := protocol.ParseRetryMark(a.Retry)
 		group, err := groupOfHandle(a.ConsumerGroup, a.ReviveQueue)
 		if err != nil {
 			return err
 		}
-		k, offsets := key{name{group, mark.Topic(a.ConsumerGroup, a.Topic)}, a.QueueID}, ackedOffsets(a)
+		keys[i] = key{name{group, mark.Topic(a.ConsumerGroup, a.Topic)}, a.QueueID}
+	}
+	var woken []name
+	ended := make([]byte, 0, count)
+	for i, k := range keys {
+		a := &acks[i]
+		offsets := ackedOffsets(a)
 		if err := s.lockForChange(); err != nil {
 			return err
 		}
 		q, wake := s.currentLocked(k), false
 		for _, offset := range offsets {
 			state, woke := s.ackLocked(q, offset, a.PopTime, Acknowledged)
-			wake, stale = wake || woke, stale || state != current
+			wake = wake || woke
+			if state == current {
+				ended = append(ended, protocol.AckEnded)
+			} else {
+				ended = append(ended, 0)
+			}
 		}
 		s.unlock()
 		if wake {
 			woken = append(woken, k.name)
 		}
 	}
+	if results != nil {
+		*results = ended
+	}
 	s.mu.Lock()
-	s.journal.forceWrite = s.journal.forceWrite || stale
+	s.journal.forceWrite = s.journal.forceWrite || slices.Contains(ended, 0)
 	s.commitAndUnlock(w)
 	for _, n := range woken {
 		s.unlocked(n)

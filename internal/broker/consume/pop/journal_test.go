@@ -54,7 +54,7 @@ func TestOnlyAWorkingMasterConfirmsAnAck(t *testing.T) {
 				s.d = Deps{Log: log, Refusal: func() *protocol.Error { return nil }}
 				row.change(s, log)
 				done := make(chanWaiter, 1)
-				err := s.StartBatchAck([]protocol.BatchAck{{ConsumerGroup: "g", Topic: "t", Retry: "0", Bits: []byte{1}}}, done)
+				err := s.StartBatchAck([]protocol.BatchAck{{ConsumerGroup: "g", Topic: "t", Retry: "0", Bits: []byte{1}}}, nil, done)
 				if err == nil {
 					err = done.wait(t.Context())
 				}

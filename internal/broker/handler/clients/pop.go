@@ -138,7 +138,11 @@ func (h PopHandler) BatchAck(x *remoting.Exchange) (*remoting.Command, error) {
 	if err := handler.DecodeBody(x, &req); err != nil && !errors.Is(err, handler.ErrNoBody) {
 		return nil, err
 	}
-	return nil, h.Service.StartBatchAck(req.Acks, &committedReply{x.ReplyTo(), handler.OK})
+	if len(req.Acks) > 0 {
+		return nil, h.Service.StartBatchAck(req.Acks, nil, &committedReply{x.ReplyTo(), handler.OK})
+	}
+	answer := new(remoting.Command)
+	return nil, h.Service.StartBatchAck(req.Reported, &answer.Body, &committedReply{x.ReplyTo(), answer})
 }
 
 // ChangeInvisible serves protocol.ChangeMessageInvisibleTime.

@@ -9,6 +9,7 @@ package rights
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
@@ -234,8 +235,8 @@ func needAck(k *auth.Check, actions auth.Actions, req *remoting.Command) {
 }
 
 func needBatchAck(n needs, b *protocol.BatchAckBody) {
-	for i := range b.Acks {
-		n.topicAndGroup(b.Acks[i].Topic, b.Acks[i].ConsumerGroup)
+	for _, ack := range slices.Concat(b.Acks, b.Reported) {
+		n.topicAndGroup(ack.Topic, ack.ConsumerGroup)
 	}
 }
 

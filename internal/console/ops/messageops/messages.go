@@ -113,7 +113,7 @@ func preview(body []byte) string {
 
 // IsText reports whether bytes are UTF-8 without control characters.
 func IsText(b []byte) bool {
-	return utf8.Valid(b) && !slices.ContainsFunc([]rune(string(b)), func(r rune) bool { return r < ' ' && r != '\n' && r != '\r' && r != '\t' || r == 0x7f })
+	return utf8.Valid(b) && !slices.ContainsFunc(b, func(r byte) bool { return r < ' ' && r != '\n' && r != '\r' && r != '\t' || r == 0x7f })
 }
 
 // ShownMessages is the number of messages of a page. The next page begins at a time, so a page also has all other messages that were stored

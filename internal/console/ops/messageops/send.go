@@ -22,16 +22,21 @@ import (
 
 type sendInput struct {
 	api.TopicName
-	Body        api.RawText       `json:"body" secret:"true" doc:"body of the message as text; either body or bodyBase64 is required, except for a tombstone"`
-	Base64      string            `json:"bodyBase64" secret:"true" doc:"body of the message in Base64, for binary data; if given, body is ignored"`
-	Tag         string            `json:"tag" doc:"tag by which consumers can filter the message; default: no tag"`
-	Keys        string            `json:"keys" doc:"keys by which the message can be found later, separated by spaces; default: no keys"`
-	ShardingKey string            `json:"shardingKey" doc:"key that selects the queue, so that messages with the same sharding key stay in order"`
-	Properties  map[string]string `json:"properties" secret:"true" doc:"your own properties of the message, by name"`
-	Delay       int64             `json:"delaySeconds" doc:"delay before the message is delivered, in seconds; ignored if deliverAt is given; default: no delay"`
-	DeliverAt   time.Time         `json:"deliverAt" time:"ahead" doc:"time at which the message is delivered; a duration such as 10m counts forward from now; default: no delay"`
-	LiteTopic   string            `json:"liteTopic" doc:"lite topic of the message, in a topic of the type LITE; default: none, so that no lite consumer gets it"`
-	Tombstone   bool              `json:"tombstone" doc:"true sends a message that deletes its keys from a compacted topic; it must have keys and no body; default: false"`
+	NewMessage
+}
+
+// NewMessage is a message to send.
+type NewMessage struct {
+	Body        api.RawText       `json:"body,omitzero" secret:"true" doc:"body of the message as text; either body or bodyBase64 is required, except for a tombstone"`
+	Base64      string            `json:"bodyBase64,omitzero" secret:"true" doc:"body of the message in Base64, for binary data; if given, body is ignored"`
+	Tag         string            `json:"tag,omitzero" doc:"tag by which consumers can filter the message; default: no tag"`
+	Keys        string            `json:"keys,omitzero" doc:"keys by which the message can be found later, separated by spaces; default: no keys"`
+	ShardingKey string            `json:"shardingKey,omitzero" doc:"key that selects the queue, so that messages with the same sharding key stay in order"`
+	Properties  map[string]string `json:"properties,omitzero" secret:"true" doc:"your own properties of the message, by name"`
+	Delay       int64             `json:"delaySeconds,omitzero" doc:"delay before the message is delivered, in seconds; ignored if deliverAt is given; default: no delay"`
+	DeliverAt   time.Time         `json:"deliverAt,omitzero" time:"ahead" doc:"time at which the message is delivered; a duration such as 10m counts forward from now; default: no delay"`
+	LiteTopic   string            `json:"liteTopic,omitzero" doc:"lite topic of the message, in a topic of the type LITE; default: none, so that no lite consumer gets it"`
+	Tombstone   bool              `json:"tombstone,omitzero" doc:"true sends a message that deletes its keys from a compacted topic; it must have keys and no body; default: false"`
 }
 
 type SentMessage struct {
@@ -43,9 +48,10 @@ type SentMessage struct {
 	Warning   string `json:"warning,omitempty" doc:"present if the message was stored, but is not yet as durable as the broker's settings require; the text gives the cause"`
 }
 
-func SendMessage(ctx context.Context, c *api.Call, in *sendInput) (*SentMessage, error) {
+// message returns the message for the producer, or the reason why it is invalid.
+func (in *NewMessage) message(topic string) (*client.Message, error) {
 	m := &client.Message{
-		Topic: in.Topic, Body: []byte(in.Body), Tag: in.Tag, Keys: strings.Fields(in.Keys), ShardingKey: in.ShardingKey, Properties: in.Properties,
+		Topic: topic, Body: []byte(in.Body), Tag: in.Tag, Keys: strings.Fields(in.Keys), ShardingKey: in.ShardingKey, Properties: in.Properties,
 		Tombstone: in.Tombstone,
 	}
 	if in.LiteTopic != "" {
@@ -71,21 +77,35 @@ func SendMessage(ctx context.Context, c *api.Call, in *sendInput) (*SentMessage,
 	case in.Delay > 0:
 		m.Delivery = client.After(time.Duration(in.Delay) * time.Second)
 	}
+	return m, nil
+}
+
+// sendFailure returns the error of the API for the result of a send. It returns nil if the message is stored.
+func sendFailure(topic string, err error) error {
+	switch code := client.CodeOf(err); {
+	case err == nil, errors.Is(err, client.ErrNotDurable):
+		return nil
+	case errors.Is(err, client.ErrNotWritable):
+		return apierror.Invalid("topic %s accepts no messages: its access is read only, or its brokers refuse messages", topic)
+	case code == client.CodeNoRoute, code == client.CodeTopicNotExist:
+		return apierror.Missing("topic %s does not exist", topic)
+	case code == client.CodeClient:
+		return apierror.Invalid("%v", err)
+	}
+	return err
+}
+
+func SendMessage(ctx context.Context, c *api.Call, in *sendInput) (*SentMessage, error) {
+	m, err := in.message(in.Topic)
+	if err != nil {
+		return nil, err
+	}
 	if err := c.CountSend(m); err != nil {
 		return nil, err
 	}
 	r, err := sendByKey(ctx, c, m)
-	if err != nil && !errors.Is(err, client.ErrNotDurable) {
-		if errors.Is(err, client.ErrNotWritable) {
-			return nil, apierror.Invalid("topic %s accepts no messages: its access is read only, or its brokers refuse messages", in.Topic)
-		}
-		if client.CodeOf(err) == client.CodeNoRoute || client.CodeOf(err) == client.CodeTopicNotExist {
-			return nil, apierror.Missing("topic %s does not exist", in.Topic)
-		}
-		if client.CodeOf(err) == client.CodeClient {
-			return nil, apierror.Invalid("%v", err)
-		}
-		return nil, err
+	if failure := sendFailure(in.Topic, err); failure != nil {
+		return nil, failure
 	}
 	sent := &SentMessage{ID: r.ID, Duplicate: r.Duplicate, Handle: r.RecallHandle}
 	if err != nil {
@@ -115,12 +135,12 @@ func SendMessage(ctx context.Context, c *api.Call, in *sendInput) (*SentMessage,
 }
 
 // overdue reports whether the time of delivery has passed, by more than a slow request explains.
-func (in *sendInput) overdue() bool {
+func (in *NewMessage) overdue() bool {
 	return !in.DeliverAt.IsZero() && time.Since(in.DeliverAt) > time.Minute || in.DeliverAt.IsZero() && in.Delay < 0
 }
 
 // doubts returns warnings about input that is valid, but was probably meant otherwise.
-func (in *sendInput) doubts(c *api.Call) (texts []string) {
+func (in *NewMessage) doubts(c *api.Call) (texts []string) {
 	if strings.ContainsAny(in.Keys, ",，") {
 		texts = append(texts, c.Say("A text with a comma is one key: separate several keys by spaces."))
 	}
