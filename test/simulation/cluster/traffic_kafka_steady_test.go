@@ -55,7 +55,7 @@ func (m *steadyMember) run(ctx context.Context, w *world) {
 	defer c.Close()
 	next := map[int32]int64{}
 	for ctx.Err() == nil {
-		for _, r := range c.PollFetches(ctx).Records() {
+		for _, r := range w.pollRecords(ctx, c, kafkaTopic) {
 			if r.Offset != next[r.Partition] {
 				w.failf("the member of %s reads offset %d of partition %d, and not %d", m.group, r.Offset, r.Partition, next[r.Partition])
 			}

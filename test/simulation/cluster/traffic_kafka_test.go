@@ -186,17 +186,22 @@ func (w *world) newKafkaMember(ctx context.Context, g *group, name string, balan
 		}))
 }
 
-// pollKafka handles the records of one poll, and commits them before the group may divide its partitions again.
-func (w *world) pollKafka(ctx context.Context, c *kgo.Client, g *group) {
-	defer c.AllowRebalance()
+// pollRecords returns the records that arrive within a second.
+func (w *world) pollRecords(ctx context.Context, c *kgo.Client, topic string) []*kgo.Record {
 	if w.measuring.Load() { // A fetch that waits has memory for its request.
-		c.PauseFetchTopics(g.topic.name)
+		c.PauseFetchTopics(topic)
 	} else {
-		c.ResumeFetchTopics(g.topic.name)
+		c.ResumeFetchTopics(topic)
 	}
 	poll, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	for _, r := range c.PollFetches(poll).Records() {
+	return c.PollFetches(poll).Records()
+}
+
+// pollKafka handles the records of one poll, and commits them before the group may divide its partitions again.
+func (w *world) pollKafka(ctx context.Context, c *kgo.Client, g *group) {
+	defer c.AllowRebalance()
+	for _, r := range w.pollRecords(ctx, c, g.topic.name) {
 		q, ok := w.queueOf(ctx, g.topic, r.Partition)
 		if !ok {
 			return
