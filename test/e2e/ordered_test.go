@@ -21,8 +21,10 @@ import (
 func TestOrderedKeysStayInTheirQueues(t *testing.T) {
 	t.Parallel()
 	c, _ := filledCluster(t)
-	for _, args := range [][]string{{"flagged", "--order"}, {"fifo", "--attribute", "message.type=FIFO"}} {
-		if r := run(t, "", append([]string{"topic", "create", "-q", "2", "-n", c.clients().nameServer}, args...)...); r.code != 0 {
+	for _, args := range [][]string{ // A topic that is created as ordered would get one broker group.
+		{"create", "-q", "2", "flagged", "fifo"}, {"update", "flagged", "--order"}, {"update", "fifo", "--attribute", "message.type=FIFO"},
+	} {
+		if r := run(t, "", slices.Concat([]string{"topic"}, args, []string{"-n", c.clients().nameServer})...); r.code != 0 {
 			t.Fatal(r.err)
 		}
 	}
@@ -74,11 +76,12 @@ func TestOrderConfFollowsTheQueues(t *testing.T) {
 	for _, step := range []struct{ command, want string }{
 		{"mqadmin updateTopic -c DefaultCluster -t keyed -r 8 -w 8 -o true", "broker-a:8"},
 		{"topic shrink keyed --queues 4 --settle 0s", "broker-a:4"},
-		{"topic expand keyed --queues 6", "broker-a:6"},
+		{"topic expand keyed --queues 6 --force", "broker-a:6"},
 		{"topic update keyed --queues 5 --force", "broker-a:5"},
-		{"topic update keyed --queues 7", "broker-a:7"},
+		{"topic update keyed --queues 7 --force", "broker-a:7"},
 		{"mqadmin updateOrderConf -m put -t keyed -v broker-a:2", "broker-a:2"},
 		{"topic update keyed --attribute reserve.time=24", "broker-a:2"},
+		{"topic expand keyed --queues 14", "broker-a:14"},
 	} {
 		command(step.command)
 		if got := command("mqadmin updateOrderConf -m get -t keyed"); !strings.Contains(got, "["+step.want+"]") {

@@ -51,17 +51,24 @@ type peer struct {
 func startPeer(t *testing.T, s interface{ NameServer() string }, l *ledger, client string, words ...any) *peer {
 	t.Helper()
 	args := strings.Fields(fmt.Sprintln(words...))
-	p := &peer{t: t, client: client, ledger: l, ready: make(chan struct{}), ended: make(chan struct{})}
+	var cmd *exec.Cmd
 	switch client {
 	case javaV5:
-		p.cmd = rig.JavaClient(t, "v5", append([]string{s.NameServer()}, args...)...)
+		cmd = rig.JavaClient(t, "v5", append([]string{s.NameServer()}, args...)...)
 	case javaV4:
-		p.cmd = rig.JavaClient(t, "v4", append([]string{s.NameServer()}, args...)...)
+		cmd = rig.JavaClient(t, "v4", append([]string{s.NameServer()}, args...)...)
 	default:
-		p.cmd = exec.Command(os.Args[0])
-		p.cmd.Env = append(os.Environ(), peerVariable+"="+strings.Join(append([]string{client, s.NameServer()}, args...), " "))
+		cmd = exec.Command(os.Args[0])
+		cmd.Env = append(os.Environ(), peerVariable+"="+strings.Join(append([]string{client, s.NameServer()}, args...), " "))
 	}
-	p.number = l.join(client + " " + args[0])
+	return runPeer(t, l, client, args[0], cmd)
+}
+
+// runPeer is like startPeer, for any command that speaks as a peer does.
+func runPeer(t *testing.T, l *ledger, client, role string, cmd *exec.Cmd) *peer {
+	t.Helper()
+	p := &peer{t: t, client: client, cmd: cmd, ledger: l, ready: make(chan struct{}), ended: make(chan struct{})}
+	p.number = l.join(client + " " + role)
 	out, err := p.start()
 	if err != nil {
 		t.Fatal(err)

@@ -86,6 +86,9 @@ func (p *Pending) Finish(a *store.Appended, r *Result) {
 	h.inFlight.Add(-int64(p.sends))
 	p.many = a.GroupSize >= manyAnswers
 	if p.duplicates == nil || !p.duplicates.allDuplicates {
+		if stored && p.sentTo != nil && p.sentTo.Growth.Unfinished() && p.topic == p.sentTo.TopicName {
+			p.storedQueueID, p.queueID = a.QueueID, a.QueueID // The store may have chosen the parent.
+		}
 		h.count(p.topic, p.storedQueueID, p.messageType, int(p.sends), a)
 		if stored {
 			h.d.Stats.PutTook(p.topic, p.queueID, int(p.sends), time.Since(p.began))

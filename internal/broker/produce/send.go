@@ -150,7 +150,6 @@ func (h *Sender) build(s *sending, t *topic.Config) error {
 		Body:           s.req.Body,
 		Batch:          s.req.Batch,
 	}
-	s.queueID = t.Growth.StoredIn(s.queueID) // for the response; the store redirects the message itself
 	s.readProperties()
 	if err := h.admitTopic(s); err != nil {
 		return err

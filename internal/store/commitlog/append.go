@@ -311,6 +311,7 @@ func (l *Log) encodeLocked(d *Draft, c *Counter, storeTime int64, dst *chunk) *E
 		Messages:       messages,
 		Queued:         queued,
 		PropertiesLen:  int32(len(r.Properties)),
+		queueID:        r.QueueID,
 	})
 	return &g.entries[len(g.entries)-1]
 }

@@ -273,6 +273,7 @@ func (l *Log) notifySome(g *group, status Status, err error, match func(*Entry) 
 		if status.Stored() {
 			a.PhysicalOffset = e.PhysicalOffset
 			a.QueueOffset = e.QueueOffset
+			a.QueueID = e.queueID
 			a.StoreTimestamp = e.StoreTimestamp
 			a.Count = int(max(e.count, e.Messages))
 			if e.count > 1 {

@@ -58,6 +58,7 @@ type Appended struct {
 	Err             error   // why it failed
 	PhysicalOffset  int64   // of the first message
 	QueueOffset     int64   // of the first message
+	QueueID         int32   // of the first message
 	StoreTimestamp  int64   // ms
 	GroupSize       int     // records that were written together with this one, itself included
 	Count           int     // messages stored: more than 1 for both kinds of batches
@@ -155,6 +156,7 @@ type Entry struct {
 
 	FieldChecksum uint32 // 0: not computed yet
 	PropertiesLen int32
+	queueID       int32 // is set only by an append
 	count         int32 // records of this append, of which this is the first; 0 for the others
 	Queued        bool  // false for prepared and rolled back records, which are in no queue
 	noWait        bool

@@ -3,7 +3,10 @@
 
 package message
 
-import "testing"
+import (
+	"strconv"
+	"testing"
+)
 
 // The numbers are those of Guava's Hashing.consistentHash(key.hashCode(), buckets).
 func TestBucketsAreThoseOfJava(t *testing.T) {
@@ -14,5 +17,21 @@ func TestBucketsAreThoseOfJava(t *testing.T) {
 				t.Errorf("%s in %d buckets: %d, want %d", key, buckets, got, want[i])
 			}
 		}
+	}
+}
+
+func TestKeysMoveOnlyToChildren(t *testing.T) {
+	t.Parallel()
+	used := map[int32]bool{}
+	for i := range 1000 {
+		key := "order-" + strconv.Itoa(i)
+		three, six, twelve := BucketOfKey(key, 3), GrownBucketOfKey(key, 3, 6), GrownBucketOfKey(key, 3, 12)
+		if six%3 != three || twelve%6 != six || GrownBucketOfKey(key, 0, 3) != three {
+			t.Fatalf("%s is in the buckets %d of 3, %d of 6 and %d of 12", key, three, six, twelve)
+		}
+		used[twelve] = true
+	}
+	if len(used) != 12 {
+		t.Errorf("only %d of 12 buckets have keys", len(used))
 	}
 }

@@ -148,14 +148,6 @@ func (g Growth) First() int32 {
 	return g[0].From
 }
 
-// StoredIn returns the queue that gets the messages which are sent to a queue.
-func (g Growth) StoredIn(queue int32) int32 {
-	if last := g.Last(); last.Phase == GrowthSettling {
-		return queue % last.From
-	}
-	return queue
-}
-
 // Ancestors yields the parent of a queue, then the parent of that, and so on. The second value is the ancestor's end in
 // GrowthStep.Ends, or -1 if that is not recorded yet.
 func (g Growth) Ancestors(queue int32) iter.Seq2[int32, int64] {

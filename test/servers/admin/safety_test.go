@@ -181,7 +181,7 @@ func TestChangesOfATopic(t *testing.T) {
 			{"a new parent of lite topics", nil, at(with(lite)), "no-lite", ""},
 			{"a parent stays a parent", at(with(lite)), at(with(lite)), "", ""},
 
-			{"an ordered topic gets queues", at(ordered(with())), at(ordered(topic(8, 8))), "order", "is ordered"},
+			{"an ordered topic gets queues", at(ordered(with())), at(ordered(topic(6, 6))), "order", "is ordered"},
 			{"an ordered topic gets queues for reading", at(ordered(with())), at(ordered(topic(8, 4))), "", ""},
 			{"a group of an ordered topic takes no sends", at(ordered(with()), with()), at(with(), readOnly(with())), "order", ""},
 			{"a group without queues for writing joins", at(ordered(with())), at(with(), topic(4, 0)), "", ""},

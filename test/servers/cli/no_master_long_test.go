@@ -46,7 +46,7 @@ func TestCommandsWhileABrokerGroupHasNoMaster(t *testing.T) {
 		{"cluster describe", exitFailed, "slave 1", "group broker-b has no master"},
 		{"timer list", exitFailed, "", noMaster},
 		{"transaction list", exitFailed, "", noMaster},
-		{"topic create jobs --attribute message.type=FIFO", exitFailed, "jobs created at broker-a", noMaster},
+		{"topic create jobs --attribute message.type=DELAY", exitFailed, "jobs created at broker-a", noMaster},
 		{"topic create used", exitFailed, "used created at broker-a", noMaster},
 		{"group create workers --retry-max 2", exitFailed, "workers created at broker-a", noMaster},
 	})
@@ -61,7 +61,7 @@ func TestCommandsWhileABrokerGroupHasNoMaster(t *testing.T) {
 		{"group create workers --retry-max 2 --retry-queues 3", exitFailed, "", "already exists at broker-a:"},
 	})
 	runTogether(t, c, []outcome{
-		{"topic create jobs --attribute message.type=FIFO --if-not-exists", exitOK, "jobs created at broker-b", ""},
+		{"topic create jobs --attribute message.type=DELAY --if-not-exists", exitOK, "jobs created at broker-b", ""},
 		{"topic expand used", exitOK, "used expanded at broker-b", ""},
 		{"group create workers --retry-max 2", exitOK, "workers created at broker-b", ""},
 	})

@@ -20,7 +20,7 @@ func TestPartlyFailedCommandsCanBeRepeated(t *testing.T) {
 		code int
 		text string
 	}{
-		{"topic create jobs -a message.type=FIFO", exitOK, ""},
+		{"topic create jobs -a message.type=DELAY", exitOK, ""},
 		{"topic update jobs --attribute=-message.type -b broker-a", exitOK, ""},
 		{"topic update jobs --attribute=-message.type", exitOK, "updated at broker-b"},
 		{"topic update jobs --attribute=-message.type", exitFailed, "nonexistent key"},

@@ -16,7 +16,8 @@ func TestCommandsAndMqadminWarnAlike(t *testing.T) {
 	t.Parallel()
 	const update = "mqadmin updateTopic -c DefaultCluster -t T "
 	for want, lines := range map[string][]string{
-		"can overtake":                {"topic expand T -q 4", "topic update T -q 4", update + "-r 4 -w 4"},
+		"can overtake":                {"topic expand T -q 3", "topic update T -q 3", update + "-r 3 -w 3"},
+		"keeps its order":             {"topic expand T -q 4", "topic update T -q 4", update + "-r 4 -w 4"},
 		"1 unread message in 1 queue": {update + "-r 1 -w 1"},
 		"nobody could read":           {update + "-r 2 -w 3"},
 		"older than 1 hour":           {"topic update T --attribute reserve.time=1", update + "-r 2 -w 2 -a +reserve.time=1"},

@@ -13,7 +13,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/console/api"
 )
 
-func TestExpandingOrderedTopicWarns(t *testing.T) {
+func TestExpandingOrderedTopicAnnouncesItsGrowth(t *testing.T) {
 	t.Parallel()
 	r := start(t)
 	r.must("POST", "/topics", map[string]any{"name": "orders", "queues": 1, "type": "FIFO"}, nil)
@@ -21,8 +21,13 @@ func TestExpandingOrderedTopicWarns(t *testing.T) {
 	r.must("GET", "/topics/orders/plan?queues=2", nil, &plan)
 	r.must("PUT", "/topics/orders", map[string]any{"queues": 2}, &result)
 	r.must("GET", "/topics/orders/plan?queues=2", nil, &again)
-	if len(plan.Warnings) != 1 || plan.Warnings[0].Kind != "order" || !slices.Equal(plan.Warnings, result.Warnings) || len(again.Warnings) > 0 {
+	if len(plan.Warnings) != 1 || plan.Warnings[0].Kind != "growth" || !slices.Equal(plan.Warnings, result.Warnings) || len(again.Warnings) > 0 {
 		t.Errorf("warnings before, with and after the change: %v, %v, %v", plan, result, again)
+	}
+	var page struct{ Growth map[string]any }
+	r.must("GET", "/topics/orders", nil, &page)
+	if page.Growth["from"] != 1.0 || page.Growth["to"] != 2.0 {
+		t.Errorf("the growth is %v", page.Growth)
 	}
 }
 

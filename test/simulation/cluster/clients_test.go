@@ -73,9 +73,14 @@ func (t *topic) config() *protocol.TopicConfig {
 	return c
 }
 
-// createTopic creates a topic in the cluster and in the model.
+// createTopic creates a topic in the cluster and in the model. An ordered topic gets all broker groups, as with mqadmin.
 func (w *world) createTopic(t topic) *topic {
-	w.eventually("create topic "+t.name, func() error { return errOf(topicadmin.CreateTopic(w.ctx, w.admin(), everywhere, t.config())) })
+	w.eventually("create topic "+t.name, func() error {
+		if topicadmin.IsOrdered(t.config()) {
+			return errOf(topicadmin.SetTopic(w.ctx, w.admin(), everywhere, t.config()))
+		}
+		return errOf(topicadmin.CreateTopic(w.ctx, w.admin(), everywhere, t.config()))
+	})
 	return w.model.addTopic(t)
 }
 

@@ -33,7 +33,8 @@
 //   - The members of a Kafka group keep their partitions through restarts and failovers. The check is in
 //     traffic_kafka_steady_test.go.
 //   - Messages with the same sharding key go to the same queue of their topic. A consumer group that consumes in order
-//     gets these messages in the order in which they were sent.
+//     gets these messages in the order in which they were sent. That order also holds while the topic grows, see
+//     operation_growth_test.go.
 //   - In a canary release, a second consumer group (a lane) takes over some messages of a group. Exactly one of the two
 //     groups handles each message. The check is in operation_lanes_test.go.
 //   - No message arrives before it is due.

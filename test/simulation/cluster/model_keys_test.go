@@ -18,9 +18,9 @@ func (o *model) checkOrderLocked(g *group, m *message, queue string) {
 	}
 	for at, other := range g.newest[m.key] {
 		switch {
-		case at != queue && m.key != "":
+		case at != queue && m.key != "" && !m.topic.grows:
 			o.checkMoveLocked(other, m)
-		case at == queue && other.id > m.id:
+		case (at == queue || m.topic.grows) && other.id > m.id:
 			o.failf("group %s got %s after %s", g.name, m, other)
 		}
 	}

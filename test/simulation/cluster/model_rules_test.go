@@ -100,7 +100,7 @@ var (
 // Why the messages of a key may be in several queues.
 var (
 	ruleOtherQueues = newRule("other number of queues",
-		"Changing the number of queues moves keys.")
+		"A change of the queues that is no growth moves keys.")
 	ruleDrained = newRule("drain",
 		"Draining or removing a broker group moves keys.")
 )

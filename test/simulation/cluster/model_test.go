@@ -58,6 +58,7 @@ type topic struct {
 	deletions  periods             // commands that have reported success
 	keptAt     time.Time           // when a master has last logged that it learned of a deletion late
 
+	grows      bool              // its queues change only by growths, which keep the order
 	kafka      bool              // Kafka's clients use it, so it cannot lose queues
 	partitions []numbering.Queue // as far as Kafka's clients have used them
 }

@@ -164,7 +164,7 @@ func drain(w *world, rng *rand.Rand) {
 	defer w.model.begin(&w.model.drains)()
 	began := time.Now()
 	w.do("drain "+name, atMaster(func(master admin.Broker) error {
-		if err := clusteradmin.SetBrokerWritable(w.ctx, w.admin(), master, false); err != nil {
+		if err := clusteradmin.SetBrokerWritable(admin.Force(w.ctx, true), w.admin(), master, false); err != nil {
 			return err
 		}
 		left, err := clusteradmin.ReadRemaining(w.ctx, w.admin(), master)

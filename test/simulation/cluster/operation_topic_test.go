@@ -6,6 +6,7 @@
 package cluster
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -17,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -69,13 +71,19 @@ func (w *world) changeQueues(t *topic, queues int32, command func() error) {
 		w.topicValues(t.name, func(c *protocol.TopicConfig) string { return fmt.Sprint(c.ReadQueueNums, c.WriteQueueNums) }))
 }
 
+// movingKeys returns the context of a change of a topic's queues under traffic, which is forced if the topic is ordered.
+func (w *world) movingKeys(t *topic) context.Context {
+	return admin.Force(w.ctx, attr.DependsOnKeyPlaces(&protocol.TopicConfig{Attributes: t.attributes}, attr.KeyUse{}) == attr.KeysOrdered)
+}
+
 func (w *world) expand(t *topic, queues int32) {
 	w.changeQueues(t, queues, func() error {
 		changes, _, err := clusteradmin.PlanExpand(w.ctx, w.admin(), everywhere, t.name, queues)
 		if err != nil {
 			return unlessDone(err)
 		}
-		return errOf(clusteradmin.Expand(w.ctx, w.admin(), t.name, changes))
+		changes[0].Settle = time.Second // in case that this is a growth
+		return errOf(clusteradmin.Expand(w.movingKeys(t), w.admin(), t.name, changes))
 	})
 }
 
@@ -85,7 +93,7 @@ func (w *world) shrink(t *topic, queues int32) {
 	w.changeQueues(t, queues, func() error {
 		changes, _, err := clusteradmin.PlanShrink(w.ctx, w.admin(), everywhere, t.name, queues)
 		if err == nil {
-			err = clusteradmin.StopWrites(w.ctx, w.admin(), t.name, changes)
+			err = clusteradmin.StopWrites(w.movingKeys(t), w.admin(), t.name, changes)
 		}
 		if err != nil {
 			return unlessDone(err)

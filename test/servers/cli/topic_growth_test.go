@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+//go:build testall
+
+package cli_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/testcluster"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
+)
+
+// growthStep is a command, with the time that passes before it.
+type growthStep struct {
+	after time.Duration
+	line  string
+	code  int
+	text  string
+}
+
+func runGrowthSteps(t *testing.T, steps []growthStep) {
+	c := testcluster.Start(t, testcluster.Config{Brokers: 2})
+	for _, step := range steps {
+		time.Sleep(step.after)
+		wantCommand(t, c, step.line, step.code, step.text)
+	}
+	if got := run(t, c, "", "cluster", "export"); got.code != exitOK || strings.Contains(got.out, "growth") {
+		t.Errorf("the export has the state of a growth: %+v", got)
+	}
+}
+
+func TestOrderedTopicGrows(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		runGrowthSteps(t, []growthStep{
+			{0, "topic create busy -q 30 -b broker-b", exitOK, ""},
+			{0, "topic create orders -q 2 --order", exitOK, "orders created at broker-a"},
+			{0, "topic create jobs -a message.type=FIFO", exitOK, "16 queues"},
+			{0, "topic describe jobs", exitOK, "0 messages in 16 queues"},
+			{0, "produce orders created --queue broker-a:1", exitOK, ""},
+			{0, "topic expand orders", exitFailed, "stays on one broker group"},
+			{0, "topic expand orders -q 4 --settle 2h", exitUsage, "--settle"},
+			{0, "topic expand orders -q 4", exitOK, "keeps its order"},
+			{0, "produce orders paid --queue broker-a:3 -o json", exitOK, `"offset":1`},
+			{0, "topic describe orders", exitOK, "is growing from 2 to 4 queues"},
+			{0, "topic update orders -q 8", exitFailed, "is still growing"},
+			{0, "topic update orders --retention 7d", exitOK, ""},
+			{0, "topic expand orders -q 8 --settle 40s", exitOK, "the topic is still growing"},
+			{41 * time.Second, "topic describe orders", exitOK, "has grown from 4 to 8 queues"},
+			{0, "produce orders shipped --queue broker-a:3 -o json", exitOK, `"offset":0`},
+			{0, "mqadmin updateTopic -b broker-a -t orders -r 16 -w 16", exitOK, "keeps its order"},
+			{0, "topic describe orders", exitOK, "3 messages in 16 queues"},
+		})
+	})
+}
+
+func TestChangesThatMoveKeysAreRefused(t *testing.T) {
+	const reorders = "could put messages out of order"
+	virtual.Test(t, func(t *testing.T) {
+		runGrowthSteps(t, []growthStep{
+			{0, "topic create orders -q 2 --order -b broker-a", exitOK, ""},
+			{0, "topic create wide -q 2", exitOK, ""},
+			{0, "topic update wide --order", exitOK, ""},
+			{0, "topic create prices -q 2 --order -a cleanup.policy=COMPACTION -b broker-a", exitOK, ""},
+			{0, "produce prices 1 --keys a", exitOK, ""},
+			{0, "topic expand prices -q 4", exitFailed, "it is compacted"},
+			{0, "produce wide created --queue broker-b:0", exitOK, ""},
+			{0, "topic expand wide -q 4 -b broker-a", exitFailed, "several broker groups"},
+			{0, "produce orders created paid --queue broker-a:1", exitOK, ""},
+			{0, "consume orders --group tracking --from beginning --max 1", exitOK, ""},
+			{time.Minute, "topic expand orders -q 3", exitFailed, "3 is no larger multiple of its 2 queues, such as 4"},
+			{0, "topic expand orders -q 3 --dry-run", exitFailed, "stop the producers"},
+			{0, "topic expand orders -b broker-b", exitFailed, reorders},
+			{0, "topic update orders -q 3", exitFailed, reorders},
+			{0, "topic shrink orders -q 1", exitFailed, reorders},
+			{0, "mqadmin updateTopic -b broker-a -t orders -r 3 -w 3", exitFailed, reorders},
+			{0, "mqadmin updateTopic -b broker-b -t orders -r 2 -w 2 -o false", exitFailed, "without order"},
+			{0, "broker drain broker-a", exitFailed, reorders},
+			{0, "topic describe orders", exitOK, "2 messages in 2 queues"},
+			{0, "consume orders --group tracking --max 1", exitOK, ""},
+			{0, "topic expand orders -q 3", exitOK, "expanded at broker-a"},
+			{0, "produce orders shipped", exitOK, ""},
+			{0, "topic expand orders -q 5", exitFailed, reorders},
+			{0, "topic expand orders -q 5 --force", exitOK, "expanded at broker-a"},
+		})
+	})
+}

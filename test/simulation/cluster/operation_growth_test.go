@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+//go:build testall
+
+package cluster
+
+// An ordered topic grows under traffic. Rule: orderly groups get the messages of each key in order, in all queues together.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+const (
+	growingTopic = "growing"
+	// growthSettle lets the refresh of a route fail once.
+	growthSettle = 2*routeRefresh + 5*time.Second
+)
+
+// Other operations would move keys, and a cut would keep the new route from the producers.
+var _ = register(feature{
+	name:  "growth",
+	share: 0.05,
+	only:  []string{"kill", "elect"},
+	start: growingTraffic,
+	operation: func(w *world, _ *rand.Rand) {
+		if t := w.model.topics[growingTopic]; t.queues < 8 {
+			w.beginGrowth(t)
+			w.awaitGrowth(t, protocol.GrowthDone)
+			w.readInOrder(t, fmt.Sprint("late", t.queues))
+		}
+	},
+})
+
+// growingTraffic sends the messages of each key from two producers, which learn of a new route at different times.
+func growingTraffic(w *world, _ *rand.Rand) {
+	t := &topic{name: growingTopic, queues: 2, attributes: map[string]string{"message.type": "FIFO"}, grows: true}
+	w.eventually("create topic "+t.name, func() error { return errOf(topicadmin.CreateTopic(w.ctx, w.admin(), everywhere, t.config())) })
+	t = w.model.addTopic(*t)
+	w.client(func(ctx context.Context) {
+		var producers []*client.Producer
+		for _, refresh := range []time.Duration{time.Second, routeRefresh} {
+			p, err := client.NewProducer(w.clientOptions(), client.Dialer(w.dialAsProducer), client.RouteRefresh(refresh))
+			w.must(err)
+			defer func() { _ = p.Close() }()
+			producers = append(producers, p)
+		}
+		w.keepSending(ctx, t.name, pace/2, func(rng *rand.Rand) error {
+			return w.send(ctx, pick(rng, producers), w.model.newMessage(t, fmt.Sprint("key", rng.IntN(8)), 0))
+		})
+	})
+	w.readInOrder(t, "live")
+}
+
+// readInOrder adds an orderly group that pulls, and one that pops. Both begin with the first message, so after a growth
+// they have a backlog in parents and children.
+func (w *world) readInOrder(t *topic, name string) {
+	pulling, popping := w.createGroup(name+"-pull", t, orderly), w.createGroup(name+"-pop", t, orderly)
+	for range 2 {
+		w.pull(pulling, failSome(20))
+		w.pop(popping, failSome(50), pace)
+	}
+}
+
+// beginGrowth is 'goddard topic expand' to twice the queues.
+func (w *world) beginGrowth(t *topic) {
+	t.queues *= 2
+	w.do("double the queues of topic "+t.name, func() error {
+		changes, _, err := clusteradmin.PlanExpand(w.ctx, w.admin(), everywhere, t.name, t.queues)
+		if err != nil {
+			return unlessDone(err)
+		}
+		changes[0].Settle = growthSettle
+		return errOf(clusteradmin.Expand(w.ctx, w.admin(), t.name, changes))
+	})
+}
+
+// awaitGrowth waits until the latest growth of a topic has one of some phases, and returns that growth.
+func (w *world) awaitGrowth(t *topic, phases ...protocol.GrowthPhase) (last protocol.GrowthStep) {
+	w.eventually(fmt.Sprint("the growth is ", phases), func() error {
+		configs, err := topicadmin.TopicConfigs(w.ctx, w.admin(), everywhere, t.name)
+		for _, c := range configs {
+			last = protocol.GrowthOf(c.Attributes).Last()
+			if len(configs) == 1 && slices.Contains(phases, last.Phase) {
+				return nil
+			}
+		}
+		return errors.Join(fmt.Errorf("the topic is at %d broker groups, and its growth is %+v", len(configs), last), err)
+	})
+	return last
+}
+
+func TestOrderedTopicGrowsThroughFailovers(t *testing.T) {
+	// The master ends the phase settling within a second after growthSettle.
+	steps := map[string]time.Duration{
+		"after the command": 0,
+		"while it settles":  growthSettle / 2,
+		"before it opens":   growthSettle - 100*time.Millisecond,
+		"while it opens":    growthSettle + 250*time.Millisecond,
+		"after it opens":    growthSettle + 2*time.Second,
+	}
+	for step, after := range steps {
+		for _, shape := range []string{"single", "one-group"} {
+			t.Run(shape+" "+step, func(t *testing.T) {
+				scenario(t, shape+",growth", func(w *world) { w.growWithFailover(after) })
+			})
+		}
+	}
+}
+
+// growWithFailover kills the master some time after a growth has begun, and again while groups wait for the parents.
+func (w *world) growWithFailover(after time.Duration) {
+	t := w.model.topics[growingTopic]
+	failover := func() {
+		_, servers := w.mastersAndServers()
+		w.inject(func() {
+			servers[0].kill()
+			w.sleep(faultTime)
+			servers[0].start()
+			w.awaitHealth()
+		})
+	}
+	w.sleep(5 * time.Second)
+	w.beginGrowth(t)
+	w.sleep(after)
+	failed := time.Now()
+	failover()
+	last := w.awaitGrowth(t, protocol.GrowthDone)
+	if after < growthSettle/2+time.Second && time.Since(failed) < growthSettle {
+		w.failf("the next master has not begun the time to settle again")
+	}
+	w.sleep(5 * time.Second)
+	queues, err := topicadmin.TopicStats(w.ctx, w.admin(), everywhere, t.name)
+	w.must(err)
+	var inChildren int64
+	for q, offsets := range queues {
+		if q.QueueID >= last.From {
+			inChildren += offsets.MaxOffset
+		}
+	}
+	if inChildren == 0 {
+		w.failf("the new queues have no messages: %v", queues)
+	}
+	w.readInOrder(t, "late")
+	w.sleep(500 * time.Millisecond)
+	failover()
+	w.awaitConsumers()
+}
