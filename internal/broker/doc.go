@@ -24,7 +24,7 @@
 //	  |
 //	produce       sends; dedup
 //	  |
-//	consume       pulls; pop, permit, lite, canary, broadcast, subgroup, longpoll, grouprate, newqueue, readers, rollout
+//	consume       pulls; pop, permit, lite, canary, broadcast, subgroup, longpoll, grouprate, newqueue, readers, rollout, growth
 //	  |
 //	state         keeps the tables equal on all brokers of a broker group
 //	  |
@@ -90,6 +90,7 @@
 //	role.logRepair.mu > store.Repairer.restoring, replication.LostParts.mu  (Store.Read and others)
 //	topic.Table.mu, group.Table.mu, group.Modes.mu, group.Locks.mu > statelog.Recorder.mu > Log.mu
 //	statelog.Applier.applying > the tables
+//	growth.Redirector.mu > Log.mu  (store.Placer)
 //
 // Notifications about new records:
 //

@@ -59,6 +59,7 @@ type topic struct {
 	keptAt     time.Time           // when a master has last logged that it learned of a deletion late
 
 	grows      bool              // its queues change only by growths, which keep the order
+	grown      bool              // a growth is done, so the late consumers start
 	kafka      bool              // Kafka's clients use it, so it cannot lose queues
 	partitions []numbering.Queue // as far as Kafka's clients have used them
 }

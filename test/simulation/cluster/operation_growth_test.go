@@ -19,6 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -38,7 +39,7 @@ var _ = register(feature{
 		if t := w.model.topics[growingTopic]; t.queues < 8 {
 			w.beginGrowth(t)
 			w.awaitGrowth(t, protocol.GrowthDone)
-			w.readInOrder(t, fmt.Sprint("late", t.queues))
+			w.model.locked(func() { t.grown = true })
 		}
 	},
 })
@@ -61,10 +62,19 @@ func growingTraffic(w *world, _ *rand.Rand) {
 		})
 	})
 	w.readInOrder(t, "live")
+	first := len(w.programs)
+	w.readInOrder(t, "late")
+	for i, program := range w.programs[first:] {
+		w.programs[first+i] = func(ctx context.Context) { // It starts with a backlog in parents and children.
+			for grown := false; !grown && !w.awaited.Load() && sleep.For(ctx, 100*time.Millisecond); {
+				w.model.locked(func() { grown = t.grown })
+			}
+			program(ctx)
+		}
+	}
 }
 
-// readInOrder adds an orderly group that pulls, and one that pops. Both begin with the first message, so after a growth
-// they have a backlog in parents and children.
+// readInOrder adds an orderly group that pulls, and one that pops.
 func (w *world) readInOrder(t *topic, name string) {
 	pulling, popping := w.createGroup(name+"-pull", t, orderly), w.createGroup(name+"-pop", t, orderly)
 	for range 2 {
@@ -152,7 +162,7 @@ func (w *world) growWithFailover(after time.Duration) {
 	if inChildren == 0 {
 		w.failf("the new queues have no messages: %v", queues)
 	}
-	w.readInOrder(t, "late")
+	w.model.locked(func() { t.grown = true })
 	w.sleep(500 * time.Millisecond)
 	failover()
 	w.awaitConsumers()

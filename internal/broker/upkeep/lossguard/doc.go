@@ -14,7 +14,8 @@
 //     they have read them. The attribute attr.ReadQueuesTarget is the only state, so it survives a failover.
 //   - Delay covers the limits that were lowered while the broker did not run, when there was nobody to refuse.
 //
-// Without the setting refuseLossyChanges, all changes take effect at once, and the package only logs warnings.
+// Without the setting refuseLossyChanges, all changes take effect at once, and the package only logs warnings. A growth
+// still keeps the order.
 //
 // Deleting and purging say what they do, so they do not pass this package. RocketMQ has no counterpart.
 package lossguard
