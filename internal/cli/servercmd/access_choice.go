@@ -35,6 +35,8 @@ func (s *settings) ownFile(name string) string {
 		return filepath.Join(filepath.Dir(s.node.MetadataDir), name)
 	case s.node.NameServer != nil:
 		return filepath.Join(s.data, "namesrv."+name)
+	case s.node.Console != nil:
+		return filepath.Join(s.node.Console.Dir, name)
 	}
 	return filepath.Join(s.data, "controller."+name)
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/backup"
 	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
+	"github.com/goddard-mq/goddard/internal/node"
 )
 
 // planStart loads a command line, whose first words may be variables. It returns the reason why the start is refused.
@@ -159,5 +160,11 @@ func TestSecretsGoOnlyToATerminalOrAPrivateFile(t *testing.T) {
 	}
 	if info, err := os.Stat(filepath.Join(data, "admin.password")); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("the file of the password: %v, %v", info, err)
+	}
+
+	alone := &settings{node: node.Config{Console: &node.ConsoleConfig{Dir: t.TempDir()}}}
+	alone.node.Remote.Credentials.AccessKey = "admin"
+	if line := f.consoleLogin(alone, "hidden", log, logger); !strings.Contains(line, "admin.password") {
+		t.Errorf("the log of a console with the keys of a cluster gets %s", line)
 	}
 }

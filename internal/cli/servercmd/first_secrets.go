@@ -41,12 +41,14 @@ func (s *settings) announceFirstKey(out io.Writer) {
 // consoleLogin returns the line of the banner for a password that the console has generated, or "" if there is none.
 func (f *serverFlags) consoleLogin(s *settings, password string, out io.Writer, logger *slog.Logger) string {
 	const other = "'goddard console password' sets a new one"
+	// A console that runs alone has access control if it has keys for its cluster.
+	secured := s.node.Access != nil || (s.node.Broker == nil && s.node.Remote.Credentials.AccessKey != "")
 	switch c := s.node.Access; {
 	case password == "":
 		return ""
 	case f.logFormat == "json", c != nil && c.FirstKeyFile != "":
 		return loginWithoutPassword
-	case c == nil, isTerminal(out):
+	case !secured, isTerminal(out):
 		return "user admin, password " + password + " (shown only now; " + other + ")"
 	}
 	path := s.ownFile("admin.password")
