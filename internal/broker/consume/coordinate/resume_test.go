@@ -174,8 +174,8 @@ func TestNothingIsSavedBeforeTheUpgradeIsFinished(t *testing.T) {
 		j := f.settle(request("", ""))[0]
 		f.restart()
 		f.want(protocol.ErrUnknownMember, f.commit(j))
-		if files, err := f.disk.ReadDir("/config"); err != nil || len(files) > 0 {
-			t.Errorf("the disk has %v, %v", files, err)
+		if files, err := f.disk.ReadDir("/config"); err != nil || len(files) > 0 || len(f.log.records) > 0 {
+			t.Errorf("the disk has %v, %v, and the log %q", files, err, f.log.records)
 		}
 	})
 }

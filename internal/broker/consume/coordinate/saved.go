@@ -85,6 +85,9 @@ func (s *Saved) lacks(r *protocol.Roster) bool {
 
 // put stores a state unless the table has a later one. It does not block.
 func (s *Saved) put(name string, g *protocol.SavedGroup) {
+	if !s.table.log.Finished() {
+		return
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t := &s.table
