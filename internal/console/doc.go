@@ -21,7 +21,7 @@
 //	  |
 //	watch         asks the brokers for rates and lag, and stores their history
 //	  |
-//	resend        the jobs that resend dead letters
+//	resend        the jobs that resend dead letters, and replays
 //	account       users, their roles and their passwords
 //	  |
 //	apierror      errors and their HTTP status

@@ -16,6 +16,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/replay"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/console/apierror"
 	"github.com/goddard-mq/goddard/internal/console/shared"
@@ -56,17 +57,31 @@ type job struct {
 // JobState is the progress of a job.
 type JobState struct {
 	ID       string    `json:"id" doc:"id of the job"`
-	Group    string    `json:"group" doc:"consumer group whose dead letters the job resends"`
+	Group    string    `json:"group" doc:"consumer group for which the job resends dead letters, or replays messages"`
 	User     string    `json:"user" doc:"name of the user who started the job"`
 	Started  time.Time `json:"started" doc:"time at which the job started"`
 	Ended    time.Time `json:"ended,omitzero" doc:"time at which the job ended; absent while the job is running"`
-	Total    int64     `json:"total" doc:"number of dead letters that were selected for resending"`
-	Sent     int64     `json:"sent" doc:"number of dead letters that have been resent so far"`
-	Failed   int64     `json:"failed" doc:"number of dead letters that could not be resent"`
+	Total    int64     `json:"total" doc:"number of messages that were selected; for a replay, it is counted without the group's filter"`
+	Sent     int64     `json:"sent" doc:"number of messages that have been sent so far"`
+	Failed   int64     `json:"failed" doc:"number of messages that could not be sent"`
 	Error    string    `json:"error,omitempty" doc:"why the job ended early; absent if the job is running or has ended normally"`
-	Failures []string  `json:"failures" doc:"position and error of the first 20 dead letters that could not be resent"`
+	Failures []string  `json:"failures" doc:"position and error of the first 20 messages that could not be sent"`
 	Outcome  *outcome  `json:"outcome,omitempty" doc:"what the group has done with the resent messages; absent if unknown"`
+
+	Replay ReplayState `json:"replay,omitzero" doc:"parameters of a replay; absent if the job resends dead letters"`
 }
+
+// ReplayState has the parameters with which a replay continues.
+type ReplayState struct {
+	From  time.Time `json:"from" doc:"first time of consumption"`
+	Until time.Time `json:"until" doc:"last time of consumption"`
+	Topic string    `json:"topic" doc:"the only topic that is replayed; empty for all topics"`
+	Rate  float64   `json:"rate" doc:"maximum number of messages per second; 0 for no limit"`
+	Next  string    `json:"next" doc:"value of the parameter continue that leaves out what the job has sent"`
+}
+
+// IsReplay reports whether the job is a replay. Otherwise it resends dead letters.
+func (s JobState) IsReplay() bool { return !s.Replay.Until.IsZero() }
 
 type outcome struct {
 	Consumed int64                `json:"consumed" doc:"number of resent messages that the group has consumed"`
@@ -80,7 +95,12 @@ type outcome struct {
 func (o *outcome) Count() int64 { return o.Consumed + o.Waiting + o.Failed }
 
 // Part returns which part is done, 0 to 1.
-func (s JobState) Part() float64 { return float64(s.Sent+s.Failed) / float64(max(s.Total, 1)) }
+func (s JobState) Part() float64 {
+	if s.IsReplay() && !s.Running() && s.Error == "" { // The group's filter has left out the rest.
+		return 1
+	}
+	return float64(s.Sent+s.Failed) / float64(max(s.Total, 1))
+}
 
 // Running reports whether the job has not ended.
 func (s JobState) Running() bool { return s.Ended.IsZero() }
@@ -120,12 +140,17 @@ func (j *Jobs) Release(group string) {
 	delete(j.groups, group)
 }
 
-// Start runs f in a goroutine and returns the id of the job. f reports each message. The group must be reserved.
-func (j *Jobs) Start(group, user string, total int64, followed *messageadmin.Followed, f func(context.Context, func(messageadmin.Resent) error) error) string {
+// Start runs f in a goroutine and returns the id of the job. f reports each message. state says what the job is about,
+// and its group must be reserved.
+func (j *Jobs) Start(
+	state JobState, followed *messageadmin.Followed, f func(context.Context, func(messageadmin.Resent) error) error,
+) string {
 	ctx, cancel := context.WithCancel(j.ctx)
-	id := strconv.FormatInt(1+rand.Int64N(math.MaxInt32), 10) // The servers share no counter.
+	state.ID = strconv.FormatInt(1+rand.Int64N(math.MaxInt32), 10) // The servers share no counter.
+	state.Started = time.Now()
+	state.Failures = []string{}
 	j.mu.Lock()
-	x := &job{JobState: JobState{ID: id, Group: group, User: user, Started: time.Now(), Total: total, Failures: []string{}}, cancel: cancel, followed: followed}
+	x := &job{JobState: state, cancel: cancel, followed: followed}
 	j.list = append(j.list, x)
 	if i := slices.IndexFunc(j.list, func(x *job) bool { return !x.Running() }); len(j.list) > shared.MaxJobs && i >= 0 {
 		j.list = slices.Delete(j.list, i, i+1)
@@ -139,7 +164,7 @@ func (j *Jobs) Start(group, user string, total int64, followed *messageadmin.Fol
 		j.mu.Lock()
 		defer j.mu.Unlock()
 		x.Ended = time.Now()
-		delete(j.groups, group)
+		delete(j.groups, state.Group)
 		if errors.Is(err, context.Canceled) {
 			x.Error = "stopped"
 		} else if err != nil {
@@ -152,6 +177,9 @@ func (j *Jobs) Start(group, user string, total int64, followed *messageadmin.Fol
 func (j *Jobs) report(x *job, r *messageadmin.Resent) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	if x.IsReplay() {
+		x.Replay.Next = replay.After(r.Stored).String()
+	}
 	if r.Err != nil {
 		if x.Failed++; len(x.Failures) < KeptFailures {
 			x.Failures = append(x.Failures, r.Place().String()+": "+r.Err.Error())
@@ -162,7 +190,9 @@ func (j *Jobs) report(x *job, r *messageadmin.Resent) error {
 	if x.followed != nil {
 		x.followed.Add(r)
 	}
-	j.markLocked(x.Group, r.Place())
+	if !x.IsReplay() {
+		j.markLocked(x.Group, r.Place())
+	}
 	return nil
 }
 
@@ -270,6 +300,16 @@ func (j *Jobs) All(group string) []JobState {
 	}
 	slices.SortStableFunc(states, func(a, b JobState) int { return b.Started.Compare(a.Started) })
 	return states
+}
+
+// Resends is like All, but leaves out the replays.
+func (j *Jobs) Resends(group string) []JobState {
+	return slices.DeleteFunc(j.All(group), JobState.IsReplay)
+}
+
+// Replays is like All, but returns only the replays.
+func (j *Jobs) Replays(group string) []JobState {
+	return slices.DeleteFunc(j.All(group), func(s JobState) bool { return !s.IsReplay() })
 }
 
 // followOwn is like follow, but only for the jobs of this server.

@@ -44,7 +44,7 @@ type deadLetterGroup struct {
 
 func ListDeadLetters(ctx context.Context, c *api.Call, in *deadLetterQuery) (*DeadLetterList, error) {
 	c.Jobs.Follow(ctx, "")
-	list := &DeadLetterList{Query: *in, Groups: []deadLetterGroup{}, Jobs: c.Jobs.All("")}
+	list := &DeadLetterList{Query: *in, Groups: []deadLetterGroup{}, Jobs: c.Jobs.Resends("")}
 	list.Jobs = slices.DeleteFunc(list.Jobs, func(s resend.JobState) bool { return !namespace.Contains(c.Namespace, s.Group) })
 	for group, n := range c.Snap.DeadLetters {
 		if naming.Contains(group, in.Text) {

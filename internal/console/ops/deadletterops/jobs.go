@@ -41,7 +41,7 @@ func StopJob(ctx context.Context, c *api.Call, in *jobID) (*api.Done, error) {
 	return &api.Done{Message: c.Say("The job stops.")}, nil
 }
 
-// findJob returns a job that resends the dead letters of a group in the call's namespace.
+// findJob returns a job of a group in the call's namespace.
 func findJob(ctx context.Context, c *api.Call, id string) (*resend.JobState, error) {
 	c.Shared.Refresh(ctx)
 	state, err := c.Jobs.Find(id)

@@ -20,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/apierror"
 	"github.com/goddard-mq/goddard/internal/console/ops/messageops"
+	"github.com/goddard-mq/goddard/internal/console/resend"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -47,6 +48,9 @@ func ResendDeadLetters(ctx context.Context, c *api.Call, in *resendInput) (_ *ap
 	}
 	if !in.DryRun {
 		if !c.Jobs.Reserve(in.Group) {
+			if slices.ContainsFunc(c.Jobs.Replays(in.Group), resend.JobState.Running) {
+				return nil, apierror.Refused(http.StatusConflict, "group %s has a running job: wait until it ends, or stop it", in.Group)
+			}
 			return nil, resendConflict(in.Group)
 		}
 		defer func() {
@@ -184,7 +188,8 @@ func (r *resending) Execute(ctx context.Context, _ *change.Plan) ([]admin.Broker
 		return nil, err
 	}
 	followed, _ := messageadmin.Follow(ctx, c.Admin, c.Target, job) // without it, the outcome is unknown
-	r.jobID = c.Jobs.Start(in.Group, c.User.Name, r.total, followed, func(ctx context.Context, report func(messageadmin.Resent) error) error {
+	state := resend.JobState{Group: in.Group, User: c.User.Name, Total: r.total}
+	r.jobID = c.Jobs.Start(state, followed, func(ctx context.Context, report func(messageadmin.Resent) error) error {
 		memory, release := c.JobMemory("resend job of " + in.Group)
 		defer release()
 		job.Memory = memory

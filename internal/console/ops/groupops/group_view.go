@@ -18,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/console/apierror"
 	"github.com/goddard-mq/goddard/internal/console/display"
 	"github.com/goddard-mq/goddard/internal/console/naming"
+	"github.com/goddard-mq/goddard/internal/console/resend"
 	"github.com/goddard-mq/goddard/internal/console/watch"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -49,6 +50,8 @@ type GroupPage struct {
 	BehindParents int64           `json:"waitingForParents,omitempty" doc:"messages in the new queues of ordered topics that wait until the group has finished the earlier queues"`
 	Lanes         []LaneRow       `json:"lanes,omitempty" doc:"state at each broker of the lanes of the group, or of the group itself if it is a lane; absent without lanes"`
 	Sides         []SideRow       `json:"sides,omitempty" doc:"the base group and then each of its lanes, summed over all brokers; absent without lanes"`
+
+	Replays []resend.JobState `json:"replays" doc:"running and finished replays of the group, the newest first"`
 
 	Paused []string `json:"pausedMembers" doc:"client ids and hosts that are paused, also if no such member is connected"`
 	ToAll  bool     `json:"deliversToAll" doc:"true if the group has the attribute deliver.to=all, so that each member gets every message"`
@@ -118,6 +121,7 @@ func ShowGroup(ctx context.Context, c *api.Call, in *groupQuery) (*GroupPage, er
 	}
 	p := &GroupPage{Range: part.Name, Reasons: []api.Problem{}, Blocked: []blockedQueue{}, Resets: []*watch.Reset{}, Queues: []groupQueue{}, Consumers: []memberRow{}}
 	p.GroupRow = GroupRow{Name: in.Group, Dead: c.Snap.DeadLetters[in.Group], Open: c.OpenLetters(in.Group), Topics: []string{}}
+	p.Replays = c.Jobs.Replays(in.Group)
 	if g := c.Snap.Groups[in.Group]; g != nil {
 		p.GroupRow = GroupRowOf(c, in.Group)
 	}

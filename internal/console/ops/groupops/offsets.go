@@ -23,8 +23,9 @@ import (
 type resetInput struct {
 	api.GroupName
 	Topic string    `json:"topic" need:"true" doc:"topic in which the group's offsets are reset"`
-	To    string    `json:"to" enum:"beginning|end|time" need:"true" doc:"where the group continues: at the oldest stored message, after the newest message, or at the given time"`
+	To    string    `json:"to" enum:"beginning|end|time|asOf" need:"true" doc:"where the group continues: at the oldest stored message, after the newest message, at the given time, or where it was at the time asOf"`
 	Time  time.Time `json:"time" doc:"required if the parameter to is time; the group continues with the first message that was stored at or after this time"`
+	AsOf  time.Time `json:"asOf" doc:"required if the parameter to is asOf; the group continues where it was at this time, or up to about 15 s earlier"`
 }
 
 // ResetPage shows what a reset of offsets changes.
@@ -58,10 +59,15 @@ type offsetChange struct {
 func (in *resetInput) change() (*change.Move, error) {
 	if in.To != "time" {
 		in.Time = time.Time{}
-	} else if in.Time.IsZero() {
+	}
+	if in.To != "asOf" {
+		in.AsOf = time.Time{}
+	}
+	if (in.To == "time" || in.To == "asOf") && in.Time.IsZero() && in.AsOf.IsZero() {
 		return nil, apierror.Invalid("enter the time at which the group continues")
 	}
-	return &change.Move{Group: in.Group, Topic: in.Topic, To: &groupadmin.Position{At: in.Time, Latest: in.To == "end"}}, nil
+	to := &groupadmin.Position{At: in.Time, AsOf: in.AsOf, Latest: in.To == "end"}
+	return &change.Move{Group: in.Group, Topic: in.Topic, To: to}, nil
 }
 
 func PreviewReset(ctx context.Context, c *api.Call, in *resetInput) (*ResetPage, error) {

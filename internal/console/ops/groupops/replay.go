@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package groupops
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/replay"
+	"github.com/goddard-mq/goddard/internal/console/api"
+	"github.com/goddard-mq/goddard/internal/console/apierror"
+	"github.com/goddard-mq/goddard/internal/console/resend"
+)
+
+type replayInput struct {
+	api.GroupName
+	From     time.Time `json:"from" need:"true" doc:"first time of consumption"`
+	Until    time.Time `json:"until" doc:"last time of consumption; default: now"`
+	Topic    string    `json:"topic" doc:"only the messages of this topic, with their retries; default: all topics"`
+	Rate     float64   `json:"rate" doc:"maximum number of messages to send per second; default: no limit"`
+	Continue string    `json:"continue" doc:"the field replay.next of a job that has ended early; default: the beginning"`
+	api.Confirming
+}
+
+// change checks the parameters, and returns their change.
+func (in *replayInput) change() (*replay.Replay, error) {
+	if in.Rate < 0 {
+		return nil, apierror.Invalid("rate=%g: want 0 or more", in.Rate)
+	}
+	r := &replay.Replay{Group: in.Group, Topic: in.Topic, From: in.From, Until: in.Until, Rate: in.Rate}
+	if now := time.Now(); r.Until.IsZero() || r.Until.After(now) {
+		r.Until = now
+	}
+	var err error
+	r.Next, err = replay.ParseCursor(in.Continue)
+	return r, err
+}
+
+// ReplayGroup starts a job that sends a group again what it has consumed.
+func ReplayGroup(ctx context.Context, c *api.Call, in *replayInput) (*api.Done, error) {
+	r, err := in.change()
+	if err != nil {
+		return nil, err
+	}
+	plan, err := c.Approve(ctx, r, in.Confirming)
+	if err != nil {
+		return nil, err
+	}
+	if r.Total == 0 {
+		return nil, apierror.Invalid("there is nothing to replay for that time")
+	}
+	if !c.Jobs.Reserve(in.Group) {
+		return nil, apierror.Refused(http.StatusConflict, "group %s has a running job: wait until it ends, or stop it", in.Group)
+	}
+	if _, err := plan.Apply(ctx); err != nil {
+		c.Jobs.Release(in.Group)
+		return nil, err
+	}
+	c.Note("messages", r.Total)
+	state := resend.JobState{Group: in.Group, User: c.User.Name, Total: r.Total}
+	state.Replay = resend.ReplayState{From: r.From, Until: r.Until, Topic: r.Topic, Rate: r.Rate, Next: in.Continue}
+	id := c.Jobs.Start(state, nil, func(ctx context.Context, report func(messageadmin.Resent) error) error {
+		memory, release := c.JobMemory("replay job of " + in.Group)
+		defer release()
+		_, err := r.Send(c.User.Attribute(ctx), c.Admin, memory, report)
+		return err
+	})
+	return &api.Done{Message: c.Say("The replay has started."), Location: "/jobs/" + id}, nil
+}
