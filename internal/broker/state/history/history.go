@@ -47,8 +47,9 @@ type Deps struct {
 	Offsets *offset.Table
 	// Enabled reports whether the master may begin to keep a history.
 	Enabled func() bool
-	// Record writes a state record.
-	Record func(change []byte)
+	// Record writes a state record. While MayRecord returns false, for example behind a fence, the records wait.
+	Record    func(change []byte)
+	MayRecord func() bool
 	// QueueRange returns the offsets of the stored messages of a queue.
 	QueueRange func(topic string, queueID int32) (first, end int64)
 }
@@ -68,7 +69,7 @@ type History struct {
 	d        Deps
 	file     *statefile.Table
 	maxBytes int
-	wake     chan struct{} // has an element if unrecorded has entries
+	wake     chan struct{} // has an element if there may be something to save
 
 	thinning  vsync.Mutex // guards the next two fields, and is taken before mu
 	horizon   int64
@@ -295,14 +296,28 @@ func (h *History) thin() {
 func (h *History) thinAll(now int64) {
 	for _, k := range h.keys(everyKey) {
 		first, _ := h.d.QueueRange(k.topic, k.queue)
-		h.mu.Lock()
-		if t := h.tracks[k]; t != nil {
-			h.bytes -= len(t.encoded)
-			*t = t.thinned(now, h.horizon, first)
-			h.bytes += len(t.encoded)
-		}
-		h.mu.Unlock()
+		_, commits := h.d.Offsets.Query(k.topic, k.group, k.queue)
+		_, started := h.d.Offsets.Started(k.topic, k.group, k.queue)
+		h.thinTrack(k, now, first, commits || started)
 	}
+}
+
+// thinTrack thins one track. It removes the track once its messages are deleted, unless the group still uses the queue.
+func (h *History) thinTrack(k key, now, first int64, used bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	t := h.tracks[k]
+	if t == nil {
+		return
+	}
+	h.bytes -= len(t.encoded)
+	thin, deleted := t.thinned(now, h.horizon, first)
+	if _, isOpen := h.open[k]; deleted && !used && !isOpen {
+		delete(h.tracks, k)
+		return
+	}
+	*t = thin
+	h.bytes += len(t.encoded)
 }
 
 func (h *History) size() int {

@@ -64,6 +64,7 @@ func (s *site) open(dir string) *History {
 		Now:        s.now,
 		Offsets:    s.offsets,
 		Enabled:    func() bool { return true },
+		MayRecord:  func() bool { return true },
 		QueueRange: func(string, int32) (int64, int64) { return s.first, 1 << 40 },
 		Record: func(change []byte) {
 			s.recorded += len(change)
@@ -214,6 +215,14 @@ func TestDeletedMessagesLeaveOneStep(t *testing.T) {
 	if s.size() > 60 {
 		t.Errorf("the steps take %d bytes", s.size())
 	}
+
+	// Without the offsets, the track stays only as long as one of its messages.
+	s.offsets.Remove("T", "G")
+	s.wait(thinSeconds)
+	s.want(0, 1, "at 0: [{0 90}]")
+	s.first = 100
+	s.wait(thinSeconds)
+	s.want(0, 1, "at -1: []")
 }
 
 // TestNothingIsMissed compares queries with a list of all deliveries, through resets, failovers and thinning.
@@ -347,7 +356,7 @@ func FuzzEntries(f *testing.F) {
 		size := 0
 		for _, tr := range h.tracks {
 			size += len(tr.encoded)
-			thin := tr.thinned(epoch, sampleSeconds, 0)
+			thin, _ := tr.thinned(epoch, sampleSeconds, 0)
 			thin.during(0, epoch)
 		}
 		if size != h.bytes {

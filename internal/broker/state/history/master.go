@@ -58,6 +58,7 @@ func (h *History) run(ctx context.Context) error {
 			if h.begin() {
 				h.sample()
 				h.thin()
+				background.Notify(h.wake) // repeats what could not be saved before
 			}
 		case <-h.wake:
 			background.Wait(ctx, savePause, nil)
@@ -75,10 +76,12 @@ func (h *History) run(ctx context.Context) error {
 
 // save writes the new entries to the log and to the file.
 func (h *History) save() error {
-	h.mu.Lock()
-	records := h.unrecorded
-	h.unrecorded = nil
-	h.mu.Unlock()
+	var records [][]byte
+	if h.d.MayRecord() {
+		h.mu.Lock()
+		records, h.unrecorded = h.unrecorded, nil
+		h.mu.Unlock()
+	}
 	for _, record := range records {
 		h.d.Record(record)
 	}

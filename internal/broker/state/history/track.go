@@ -60,8 +60,9 @@ func maxLength(age, horizon int64) int64 {
 }
 
 // thinned returns the track with its old steps merged. first is the offset of the queue's oldest stored message.
-func (t *track) thinned(now, horizon, first int64) track {
-	thin := track{since: t.since}
+// deleted is true if the track has no stored message.
+func (t *track) thinned(now, horizon, first int64) (thin track, deleted bool) {
+	thin.since = t.since
 	var open step
 	started := false
 	for s := range (&decoder{rest: t.encoded}).steps() {
@@ -80,9 +81,10 @@ func (t *track) thinned(now, horizon, first int64) track {
 			open = s
 		}
 	}
+	deleted = thin.encoded == nil && open.to <= first
 	thin.add(open)
 	thin.encoded = slices.Clone(thin.encoded) // releases the spare capacity
-	return thin
+	return thin, deleted
 }
 
 // during returns what the group may have consumed in the seconds from begin to end, and where it was at begin.
