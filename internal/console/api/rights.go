@@ -92,6 +92,9 @@ func (o *Operation) Require(k *auth.Check, n Subjects) {
 		topic(auth.Sub, n.Topic)
 		group(auth.Sub, n.Group)
 		topic(auth.Sub, protocol.RetryTopic(n.Group))
+	case "POST /groups/{group}/replay":
+		topic(auth.Sub, n.Topic)
+		group(auth.Sub, n.Group)
 	case "POST /groups/{group}/acknowledge":
 		group(auth.Sub, n.Group)
 	case "GET /dead-letters/{group}", "GET /dead-letters/{group}/export":

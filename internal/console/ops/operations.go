@@ -68,6 +68,7 @@ func Operations() []*api.Operation {
 		api.Operate("GET /groups/{group}/offsets", account.Viewer, "preview a reset of offsets", groupops.PreviewReset).
 			ShownBy("reset").FromBrokers(),
 		api.Operate("PUT /groups/{group}/offsets", account.Operator, "reset offsets", groupops.ResetOffsets),
+		api.Operate("POST /groups/{group}/replay", account.Operator, "replay consumed messages", groupops.ReplayGroup),
 		api.Operate("POST /groups/{group}/skip", account.Operator, "skip the next message of a queue", groupops.SkipMessage),
 		api.Operate("POST /groups/{group}/receive", account.Operator,
 			"receive messages for a group, waits for new ones", groupops.ReceiveMessages).Often(),
