@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -33,13 +34,14 @@ type queue struct {
 func newQueue(t *testing.T) *queue {
 	t.Parallel()
 	q := &queue{t: t, disk: faultfs.NewDisk(), now: time.Unix(1e9, 0)}
+	q.must(vfs.CreateDir(q.disk, "/config"))
 	q.open()
 	return q
 }
 
 func (q *queue) open() {
 	clock := store.ClockOf(func() time.Time { return q.now })
-	q.Table = New(Deps{Logger: slog.New(slog.DiscardHandler), FS: q.disk, Path: "/producers.json", Log: q, Recorder: q, Clock: clock})
+	q.Table = New(Deps{Logger: slog.New(slog.DiscardHandler), FS: q.disk, Path: "/config/producers.json", Log: q, Recorder: q, Clock: clock})
 	q.must(q.Open())
 }
 
