@@ -11,7 +11,7 @@ package remoting
 //	server ── responses ────────> client   closes the connection when no call is left
 //
 // The announcement is a response that belongs to no request. RocketMQ's clients would log it as an error, so only Goddard's clients
-// receive it. The connections of others are closed by the server, see Conn.drain.
+// and listeners receive it. The connections of others are closed by the server, see Conn.drain.
 
 const (
 	codeGoAway = 1500
@@ -27,7 +27,9 @@ func (c *Conn) PeerIsGoddard() bool {
 
 // announceStop asks the peer to close the connection. If the peer would not understand that, the connection is drained.
 func (c *Conn) announceStop() {
-	if !c.PeerIsGoddard() {
+	o := c.Origin()
+	relayed := o != nil && o.Relay != "" // The peer is a listener, although it sends the version of its client.
+	if !relayed && !c.PeerIsGoddard() {
 		c.stopReading()
 		return
 	}

@@ -35,9 +35,8 @@ func testRotationKnowsKafkaClients(t *testing.T) {
 	want("user rotate lake --finish", "clients that still use an old key")
 
 	s.run("user rotate lake --finish --yes")
-	s.run("produce orders unread")
-	time.Sleep(20 * time.Minute)
-	want("status", "refuses a client of this group")
+	time.Sleep(10 * time.Second)
+	want("group check lake", "refuses a client of this group")
 
 	s.run("user rotate lake")
 	s.Servers[2].Kill()

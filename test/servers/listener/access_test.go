@@ -72,6 +72,7 @@ func TestMasterChecksTheClient(t *testing.T) {
 			time.Sleep(5 * time.Second)
 		}
 		s.run("audit --refused --user shop", clientHost)
+		s.run("user list", "from "+clientHost)
 		if out, ok := s.try(s.election("broker-a")); ok || !strings.Contains(out, "key of this cluster") {
 			t.Errorf("an election without the key: %s", out)
 		}

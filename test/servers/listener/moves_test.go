@@ -62,7 +62,7 @@ func TestMovesFailNoOrderedSend(t *testing.T) {
 		}
 		for _, line := range []string{"cluster rebalance --yes", "cluster remove " + testsite.Host(2) + ":9876 --yes"} {
 			time.Sleep(time.Second)
-			t.Log(time.Now().Format(time.StampMilli), line, s.run(line))
+			s.run(line)
 			time.Sleep(3 * time.Second)
 		}
 		stop()
