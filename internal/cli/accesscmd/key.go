@@ -5,6 +5,7 @@ package accesscmd
 
 import (
 	"crypto/rand"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -43,7 +44,7 @@ func createKey(path string) error {
 	}
 	key := make([]byte, 32)
 	_, _ = rand.Read(key) // It never fails.
-	_, err = fmt.Fprintf(file, "%x\n", key)
+	_, err = file.WriteString(hex.EncodeToString(key) + "\n")
 	if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
 		return errors.Join(err, os.Remove(path))
 	}
