@@ -88,3 +88,23 @@ func TestChangesThatMoveKeysAreRefused(t *testing.T) {
 		})
 	})
 }
+
+func TestDefinitionsOfOrderedTopics(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		c := testcluster.Start(t, testcluster.Config{Brokers: 2})
+		apply := func(queues string, code int, text string) {
+			t.Helper()
+			got := run(t, c, "topics: [{name: orders, order: true, queues: "+queues+"}]", "cluster", "apply", "-")
+			if got.code != code || !strings.Contains(got.out+got.err, text) {
+				t.Errorf("%s queues: %+v, want exit code %d and %q", queues, got, code, text)
+			}
+		}
+		apply("2", exitOK, "orders")
+		wantCommand(t, c, "produce orders created", exitOK, "")
+		apply("3", exitFailed, "no larger multiple")
+		apply("4", exitOK, "keeps its order")
+		apply("4", exitOK, "")
+		wantCommand(t, c, "topic describe orders", exitOK, "1 messages in 4 queues")
+		wantCommand(t, c, "topic describe orders", exitOK, "is growing from 2 to 4 queues")
+	})
+}

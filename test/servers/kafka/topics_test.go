@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -218,4 +219,19 @@ func testDeleteRecords(t *testing.T) {
 
 	w.createTopic(nil, "table", 1, "cleanup.policy=compact")
 	w.deleteRecords(kerr.PolicyViolation, "table", 0, 0)
+}
+
+func TestOrderedTopicInUseGetsNoPartitions(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s := single(t)
+		s.run("topic create orders -q 2 --order")
+		s.run("produce orders created")
+		w := s.dial(0)
+		w.growTopic(kerr.PolicyViolation, "orders", 4)
+		if n := w.partitionCount("orders", false); n != 2 {
+			t.Errorf("the refused change leaves %d partitions", n)
+		}
+		time.Sleep(time.Minute)
+		w.growTopic(nil, "orders", 4)
+	})
 }

@@ -35,7 +35,7 @@ func (r *reader) Identity() (clientID, addr string) { return r.id, r.addr }
 
 func (*reader) Subscription() (string, bool) { return "orders", false }
 
-func (*reader) Progress() (string, growth.Mode) { return "billing", growth.Pulls }
+func (*reader) Progress() (string, growth.Mode) { return "audit", growth.Pulls }
 
 func (r *reader) Moved() (int64, bool) {
 	r.movedCalls++

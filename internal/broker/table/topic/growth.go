@@ -82,7 +82,7 @@ func withGrowth(c *protocol.TopicConfig, g protocol.Growth) *protocol.TopicConfi
 func (t *Table) AdvanceGrowth(seen *Config, step protocol.GrowthStep) (err error) {
 	var n uint64
 	t.mu.Lock()
-	if now := t.names.Get(seen.TopicName); now.SameGrowth(seen) {
+	if now := t.names.Get(seen.TopicName); now.SameGrowth(seen) && now.Growth.Last().Phase != step.Phase {
 		growth := slices.Clone(now.Growth)
 		growth[len(growth)-1] = step
 		n = t.putLocked(newConfig(withGrowth(&now.TopicConfig, growth)))

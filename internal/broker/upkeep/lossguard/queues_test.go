@@ -166,3 +166,16 @@ func TestClosedQueuesAreRemovedLater(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyADeliberateRequestUndoesAGrowth(t *testing.T) {
+	t.Parallel()
+	for deliberate, want := range map[bool]string{false: "4", true: "2"} {
+		brokerparts.Run(t, fmt.Sprint(deliberate), func(p *brokerparts.Parts) {
+			p.PutTopic("orders", 4, 4, protocol.AttrGrowth+"=2:0+0")
+			request := brokerparts.TopicConfig("orders", 2, 2)
+			newQueues(p).Complete(request, deliberate)
+			p.Want("queues for reading", request.ReadQueueNums, want)
+			p.Want("queues for writing", request.WriteQueueNums, want)
+		})
+	}
+}

@@ -533,3 +533,30 @@ func TestLagBehindAStuckMemberIsNotBlamedOnTheRate(t *testing.T) {
 		}
 	}
 }
+
+func TestWaitingForAParentIsNoFault(t *testing.T) {
+	t.Parallel()
+	g := aGroup()
+	parent, child := &g.Topics[0].Queues[0], &g.Topics[0].Queues[1]
+	child.Committed, child.Parents = 3, []int32{0}
+	f := newFixture(g)
+	for range 3 {
+		parent.Committed++
+		if got := f.check(10 * time.Minute); got != "" {
+			t.Errorf("while the parent advances: %s", got)
+		}
+	}
+	if waits := f.Faults("G").ParentWaits; len(waits) != 1 || waits[0].Waiting != 7 {
+		t.Errorf("the waits are %+v", waits)
+	}
+	if got := f.check(10 * time.Minute); got != "unconsumed_queue T queue 0" {
+		t.Fatalf("behind a parent that is stuck: %s", got)
+	}
+	if text := f.Faults("G").Faults[0].Text; !strings.Contains(text, "7 messages in queue 1 wait until the group has finished queue 0") {
+		t.Errorf("the text is %q", text)
+	}
+	parent.Committed, child.Parents = 10, nil
+	if got := f.check(time.Minute); got != "" {
+		t.Errorf("just after the parent is finished: %s", got)
+	}
+}

@@ -36,6 +36,11 @@ func (r *reader) markParents(g *group.Config, t *Topic, popped bool) {
 	}
 }
 
+// holdsChildren reports whether messages in other queues wait for the group to finish a queue.
+func (t *Topic) holdsChildren(id int32) bool {
+	return slices.ContainsFunc(t.Queues, func(q Queue) bool { return slices.Contains(q.Parents, id) })
+}
+
 // noteParents records the queues of a topic that wait for their parents.
 func (p *pass) noteParents(g *Group, t *Topic) {
 	wait := protocol.ParentWait{Group: g.Name, Topic: t.Name}

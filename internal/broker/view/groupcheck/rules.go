@@ -260,7 +260,7 @@ func (p *pass) checkQueue(g *Group, t *Topic, id int32, since time.Time, faults 
 		if noProgress >= p.limits.Unconsumed && q.HasCommitted && g.Undelivered(g.Name, t.Name, id) && !p.isBlocked(g.Name, t.Name, id, q) {
 			faults.add(protocol.FaultUnconsumedQueue, "", "", id, q, waiting, since)
 		}
-	case g.PullMode && !q.HasCommitted: // the progress may be stored elsewhere
+	case g.PullMode && !q.HasCommitted && !t.holdsChildren(id): // the progress may be stored elsewhere
 	case consumer == "" && noProgress >= p.limits.Unconsumed && noPull >= p.limits.Unconsumed:
 		faults.add(protocol.FaultUnconsumedQueue, "", lockOwner, id, q, waiting, since)
 	case g.Coordinated && noProgress < coordinatedPatience*p.limits.Stuck:
