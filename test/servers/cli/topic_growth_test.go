@@ -6,11 +6,14 @@
 package cli_test
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/cli"
 	"github.com/goddard-mq/goddard/internal/testcluster"
+	"github.com/goddard-mq/goddard/internal/testcluster/testenv"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
 
@@ -22,14 +25,28 @@ type growthStep struct {
 	text  string
 }
 
+// wantInVirtualTime is like wantCommand, on the network of a test in virtual time. It returns all output.
+func wantInVirtualTime(t *testing.T, c *testcluster.Cluster, input, line string, code int, text string) string {
+	t.Helper()
+	var out, errOut strings.Builder
+	ctx, cancel := context.WithTimeout(cli.WithEnv(t.Context(), testenv.Of(t)), 5*time.Minute)
+	defer cancel()
+	got := cli.Run(ctx, against(c, strings.Fields(line)), strings.NewReader(input), &out, &errOut)
+	all := out.String() + errOut.String()
+	if got != code || !strings.Contains(all, text) {
+		t.Errorf("%s: exit code %d and %q, want %d and %q", line, got, all, code, text)
+	}
+	return all
+}
+
 func runGrowthSteps(t *testing.T, steps []growthStep) {
 	c := testcluster.Start(t, testcluster.Config{Brokers: 2})
 	for _, step := range steps {
 		time.Sleep(step.after)
-		wantCommand(t, c, step.line, step.code, step.text)
+		wantInVirtualTime(t, c, "", step.line, step.code, step.text)
 	}
-	if got := run(t, c, "", "cluster", "export"); got.code != exitOK || strings.Contains(got.out, "growth") {
-		t.Errorf("the export has the state of a growth: %+v", got)
+	if out := wantInVirtualTime(t, c, "", "cluster export", exitOK, "orders"); strings.Contains(out, "growth") {
+		t.Errorf("the export has the state of a growth: %s", out)
 	}
 }
 
@@ -94,17 +111,14 @@ func TestDefinitionsOfOrderedTopics(t *testing.T) {
 		c := testcluster.Start(t, testcluster.Config{Brokers: 2})
 		apply := func(queues string, code int, text string) {
 			t.Helper()
-			got := run(t, c, "topics: [{name: orders, order: true, queues: "+queues+"}]", "cluster", "apply", "-")
-			if got.code != code || !strings.Contains(got.out+got.err, text) {
-				t.Errorf("%s queues: %+v, want exit code %d and %q", queues, got, code, text)
-			}
+			wantInVirtualTime(t, c, "topics: [{name: orders, order: true, queues: "+queues+"}]", "cluster apply -", code, text)
 		}
 		apply("2", exitOK, "orders")
-		wantCommand(t, c, "produce orders created", exitOK, "")
+		wantInVirtualTime(t, c, "", "produce orders created", exitOK, "")
 		apply("3", exitFailed, "no larger multiple")
 		apply("4", exitOK, "keeps its order")
 		apply("4", exitOK, "")
-		wantCommand(t, c, "topic describe orders", exitOK, "1 messages in 4 queues")
-		wantCommand(t, c, "topic describe orders", exitOK, "is growing from 2 to 4 queues")
+		wantInVirtualTime(t, c, "", "topic describe orders", exitOK, "1 messages in 4 queues")
+		wantInVirtualTime(t, c, "", "topic describe orders", exitOK, "is growing from 2 to 4 queues")
 	})
 }

@@ -228,7 +228,7 @@ func (o *model) stored(m *message, q client.Queue, offset int64) {
 	case offset == last.offset || last.acked.Before(m.sent):
 		o.failf("offsets went back: %s follows %s", m, last)
 	}
-	if last := m.topic.latest[m.key]; m.key != "" && last != nil && last.queue != q {
+	if last := m.topic.latest[m.key]; m.key != "" && last != nil && last.queue != q && !m.topic.grows {
 		o.checkMoveLocked(last, m)
 	}
 	m.topic.latest[m.key] = m
