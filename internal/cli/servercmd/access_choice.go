@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/goddard-mq/goddard/internal/backup"
+	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
@@ -133,7 +134,10 @@ func (f *serverFlags) commandLine(flags *pflag.FlagSet) string {
 			return
 		}
 		values := []string{flag.Value.String()}
-		if list, ok := flag.Value.(pflag.SliceValue); ok {
+		switch list := flag.Value.(type) {
+		case *command.AddrList:
+			values = []string{strings.Join(*list, ",")}
+		case pflag.SliceValue:
 			values = list.GetSlice()
 		}
 		for _, value := range values {

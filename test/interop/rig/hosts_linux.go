@@ -101,7 +101,7 @@ func StartHosts(t *testing.T, n int, set ...string) *Hosts {
 		data := filepath.Join(dir, fmt.Sprint(i))
 		h.data = append(h.data, data)
 		p := server(bin, data, names, name, host(i)+":10911", set)
-		p.args = append(h.inside(i), append(p.args, "--groups", fmt.Sprint(len(Groups)), "--grpc-listen", h.GRPC(i))...)
+		p.args = append(h.inside(i), append(p.args, "--auth=off", "--groups", fmt.Sprint(len(Groups)), "--grpc-listen", h.GRPC(i))...)
 		var brokers []string
 		for _, group := range Groups {
 			brokers = append(brokers, h.Broker(i, group))

@@ -43,7 +43,7 @@ func TestStartFails(t *testing.T) {
 		{name: "port of the name server in use", args: []string{"nameserver", "--nameserver-listen", addr}, code: 1, says: []string{"name server", addr, "in use", "--nameserver-listen"}},
 		{name: "port of the broker in use", args: []string{"server", "--broker-listen", addr}, code: 1, says: []string{"broker", addr, "in use", "--broker-listen"}},
 		{name: "port for HTTP in use", args: []string{"nameserver", "--http-listen", addr}, code: 1, says: []string{"HTTP server", addr, "in use", "--http-listen"}},
-		{name: "address of another machine", args: []string{"nameserver", "--nameserver-listen", "192.0.2.1:0"}, code: 1, says: []string{"192.0.2.1:0", "assign requested address"}},
+		{name: "address of another machine", args: []string{"nameserver", "--auth=off", "--nameserver-listen", "192.0.2.1:0"}, code: 1, says: []string{"192.0.2.1:0", "assign requested address"}},
 		{name: "data directory in use", args: []string{"server", "--data", locked}, code: 1, says: []string{locked, "another"}},
 		{name: "data directory without a name", args: []string{"server", "--data", ""}, code: 2, says: []string{"--data is empty"}},
 		{name: "data directory that is a file", args: []string{"server", "--data", file}, code: 1, says: []string{file, "not a directory"}},
