@@ -82,13 +82,14 @@ func TestTablesDeclareWhatTheyNeed(t *testing.T) {
 
 // undeclared has the files of the config directory that belong to no table, with the reason.
 var undeclared = map[string]string{
-	"replica.json":        "it is the identity of one broker, and must not be copied",
-	"tieredStore.json":    "it repeats a setting of one broker, and each start writes it again",
-	"broker.properties":   "it has the changed settings of one broker; others get them as settings of the data",
-	"limits.json":         "it has the limits of one broker's last run; without it, lower ones apply at once",
-	"filterRollouts.json": "it matters only for a minute after a start, and an earlier release leaves it outdated",
-	"timercheck":          "the timer index is derived from the log",
-	"timermetrics":        "the timer index is derived from the log",
+	"replica.json":             "it is the identity of one broker, and must not be copied",
+	"tieredStore.json":         "it repeats a setting of one broker, and each start writes it again",
+	"broker.properties":        "it has the changed settings of one broker; others get them as settings of the data",
+	"broker-shared.properties": "it has the shared settings that one broker has seen; the controllers have them all",
+	"limits.json":              "it has the limits of one broker's last run; without it, lower ones apply at once",
+	"filterRollouts.json":      "it matters only for a minute after a start, and an earlier release leaves it outdated",
+	"timercheck":               "the timer index is derived from the log",
+	"timermetrics":             "the timer index is derived from the log",
 }
 
 // stateFiles returns the names of the master's state files, and of those that have a journal.
