@@ -71,6 +71,7 @@ func (c *conn) fetch(ctx context.Context, call *backend.Call, req *kmsg.FetchReq
 	}
 	memory := c.metered.Fetch()
 	defer memory.Release()
+	defer f.drop()
 	for round := 0; ; round++ {
 		limit := 0 // Without memory, the response has only the bounds of the partitions.
 		if memory.Reserve(ctx, 0, f.until) == nil {
@@ -83,6 +84,7 @@ func (c *conn) fetch(ctx context.Context, call *backend.Call, req *kmsg.FetchReq
 			f.borrowOutput(size)
 			break
 		}
+		f.drop()
 		memory.Release()
 		if hasNews {
 			sleep.For(ctx, min(time.Until(f.until), growthPause))
@@ -176,7 +178,18 @@ func (f *fetching) mayGrowTo(minBytes int) bool {
 func (f *fetching) borrowOutput(size int) {
 	c := f.conn
 	f.output, c.release = remoting.Borrow(size)
-	c.memory.Set(c.memory.Used() + cap(f.output))
+	used := c.memory.Used() + cap(f.output)
+	for _, s := range f.sources {
+		used += max(s.buffer-s.bytes, 0) // The messages themselves are counted already.
+	}
+	c.memory.Set(used)
+}
+
+// drop returns the memory of the messages that were read.
+func (f *fetching) drop() {
+	for _, s := range f.sources {
+		s.drop()
+	}
 }
 
 // wait is a request that a master answers when one of some queues has a message. It cannot be canceled. So the next fetch

@@ -44,6 +44,8 @@ type source[A any] struct {
 	// read sets these fields.
 	results []multiread.Result
 	bytes   int
+	buffer  int    // is the size of the memory to which results point
+	release func() // returns that memory, or is nil
 	err     error
 }
 
@@ -78,17 +80,33 @@ func readQueues(h multiread.Header, body []byte) *remoting.Command {
 	return &remoting.Command{Code: protocol.ReadQueues, Header: header.Of(&h), Body: body}
 }
 
-// read gets the bounds of the queues, and up to limit bytes of records.
+// read gets the bounds of the queues, and up to limit bytes of records. Those are valid until the next read or drop.
 func (s *source[A]) read(ctx context.Context, call *backend.Call, limit int) {
 	ctx, cancel := context.WithTimeout(ctx, backend.Timeout)
 	defer cancel()
-	var resp *remoting.Command
+	s.drop()
 	s.results, s.bytes = nil, 0
 	h := multiread.Header{MaxBytes: int32(limit), Client: call.Client(), Search: s.search}
-	resp, s.err = call.Cluster.Ask(ctx, s.group, readQueues(h, multiread.AppendQueues(nil, s.queues)))
-	if s.err == nil {
-		s.bytes = len(resp.Body)
+	req := readQueues(h, multiread.AppendQueues(nil, s.queues))
+	var release func()
+	if limit > 0 {
+		req.ResponseBuffer, release = remoting.Borrow(limit + len(s.queues)*multiread.ResultHead)
+	}
+	resp, err := call.Cluster.Ask(ctx, s.group, req)
+	if s.err = err; err == nil { // After an error, the buffer is left to the garbage collector.
+		s.bytes, s.buffer, s.release = len(resp.Body), cap(req.ResponseBuffer), release
 		s.results, s.err = multiread.DecodeResults(resp.Body, len(s.queues))
+	}
+}
+
+// drop returns the memory of the records. The other fields of the results stay.
+func (s *source[A]) drop() {
+	if s.release != nil {
+		s.release()
+	}
+	s.buffer, s.release = 0, nil
+	for i := range s.results {
+		s.results[i].Records = nil
 	}
 }
 

@@ -132,6 +132,7 @@ func (s *timeSearch) read(ctx context.Context, call *backend.Call, offset, end i
 	from := source[struct{}]{group: s.group, search: true}
 	from.queues = []multiread.Queue{{Topic: s.topic, ID: s.queue, Offset: offset, MaxBytes: int32(limit)}}
 	from.read(ctx, call, limit)
+	defer from.drop()
 	if from.err == nil && from.results[0].Status == multiread.OutOfRange && from.results[0].Min > offset {
 		return from.results[0].Min, 0, nil // The first messages have just expired.
 	}

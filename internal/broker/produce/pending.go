@@ -36,6 +36,7 @@ type Pending struct {
 	messageType stats.MessageType
 	innerBatch  bool
 	oneway      bool
+	noIDs       bool // see Request.NoIDs
 	// isSendBack is true if a consumer has sent the message, after it failed to process the original. The message goes
 	// to the group's retry topic or dead-letter topic.
 	isSendBack bool
@@ -64,6 +65,7 @@ func (p *Pending) set(s *sending) {
 	p.user = s.req.User
 	p.sentTo = s.topic
 	p.oneway = s.req.Oneway
+	p.noIDs = s.req.NoIDs
 	p.isSendBack = s.dead || (s.req.ReconsumeTimes > 0 && s.topic.IsRetry())
 	p.topic = s.message.Topic
 	p.storedQueueID = s.message.QueueID
@@ -122,7 +124,9 @@ func (p *Pending) Finish(a *store.Appended, r *Result) {
 	}
 	r.Header.MaybeStored = unconfirmed || a.Unconfirmed() || a.Undecided() || h.d.Role.Deposed(a.Err)
 	if stored && !p.oneway {
-		r.Header.MessageID = appendIDs(r.Header.MessageID, h.d.StoreHost, a)
+		if !p.noIDs {
+			r.Header.MessageID = appendIDs(r.Header.MessageID, h.d.StoreHost, a)
+		}
 		r.Header.TransactionID = p.uniqueID
 		r.Header.RecallHandle = p.handle
 		r.Header.QueueID, r.Header.QueueOffset = p.queueID, a.QueueOffset

@@ -30,6 +30,8 @@ type Request struct {
 	MayWait bool
 	// Sequenced is true for a sequenced batch. MayOvertake is then true if it has sequence.FieldMayOvertake.
 	Sequenced, MayOvertake bool
+	// NoIDs is true if the sender needs only the queue offset, and not the id of each message.
+	NoIDs bool
 }
 
 // abandoned reports whether the client has closed its connection while it was still waiting for the response. The check

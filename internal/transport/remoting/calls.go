@@ -75,6 +75,15 @@ func (c *Conn) CallUntil(ctx context.Context, deadline time.Time, req *Command) 
 		deadline:    deadline,
 		callerReads: c.takeTurn(),
 	}
+	if buffer := req.ResponseBuffer; buffer != nil {
+		k.borrowed = true
+		k.done = func(resp *Command, err error) {
+			if err == nil {
+				resp = resp.cloneInto(buffer)
+			}
+			got <- outcome{resp, err}
+		}
+	}
 	id, err := c.start(req, k, false)
 	if err != nil {
 		if k.callerReads {

@@ -56,6 +56,10 @@ type Command struct {
 	Body        []byte
 	// File, if set, replaces Body in a response. Sending then waits for the disk.
 	File FileBody
+
+	// ResponseBuffer is an empty buffer in which Conn.Call returns the response to this request, if it fits. After an
+	// error, a late response may still be copied into it. It may be nil.
+	ResponseBuffer []byte
 }
 
 // IsResponse reports whether c is a response.
@@ -74,10 +78,15 @@ func (c *Command) Size() int {
 }
 
 // Clone returns a copy that does not point into the read buffer. Its fields and body share one allocation.
-func (c *Command) Clone() *Command {
+func (c *Command) Clone() *Command { return c.cloneInto(nil) }
+
+// cloneInto is like Clone, but uses the memory of an empty buffer if that is large enough.
+func (c *Command) cloneInto(mem []byte) *Command {
 	d := *c
 	d.Remark = strings.Clone(c.Remark)
-	mem := make([]byte, 0, c.Size())
+	if size := c.Size(); mem == nil || cap(mem) < size {
+		mem = make([]byte, 0, size)
+	}
 	keep := func(b []byte) []byte {
 		if b == nil {
 			return nil

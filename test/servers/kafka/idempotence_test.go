@@ -17,6 +17,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
+	"github.com/goddard-mq/goddard/internal/testcluster/testsite"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
 
@@ -74,7 +75,7 @@ func (s *site) wantValues(want string) {
 // startAgain starts the first server after it has ended, and waits until it serves the topic t.
 func (s *site) startAgain() {
 	old := s.Servers[0]
-	s.Servers[0] = s.StartOn(old.Machine, old.Args...)
+	s.Servers = []*testsite.Server{s.StartOn(old.Machine, old.Args...)}
 	testrun.Eventually(s.t, "the server is ready again", func() bool { return s.Servers[0].Printed(":9092") })
 	testrun.Eventually(s.t, "the topic is served", func() bool { return s.dial(0).offset("t", 0, -1).ErrorCode == 0 })
 }
@@ -83,7 +84,7 @@ func TestRepeatsAreStoredOnce(t *testing.T) {
 	t.Parallel()
 	for name, flags := range map[string]string{"plain": "", "with a window": "--dedup-window 5m"} {
 		virtual.Run(t, name, func(t *testing.T) {
-			s := single(t)
+			s := single(t, "--data", t.TempDir())
 			s.run("topic create t -q 1 " + flags)
 			w := s.dial(0)
 			w.wantAt(0, span(0, 2))
@@ -107,6 +108,16 @@ func TestRepeatsAreStoredOnce(t *testing.T) {
 	}
 }
 
+// slowLog delays one kind of operation on the files of the logs.
+func slowLog(kind faultfs.OpKind, delay time.Duration) func(faultfs.Op) time.Duration {
+	return func(op faultfs.Op) time.Duration {
+		if op.Kind == kind && filepath.Base(filepath.Dir(op.Path)) == "commitlog" {
+			return delay
+		}
+		return 0
+	}
+}
+
 func TestRequestsInFlightShareASync(t *testing.T) { virtual.Test(t, testRequestsInFlightShareASync) }
 
 func testRequestsInFlightShareASync(t *testing.T) {
@@ -115,12 +126,7 @@ func testRequestsInFlightShareASync(t *testing.T) {
 	s.run("topic create t -q 1")
 	w := s.dial(0)
 	w.wantAt(0, span(0, 1))
-	s.Servers[0].Disk.Delay(func(op faultfs.Op) time.Duration {
-		if op.Kind == faultfs.OpSync && filepath.Base(filepath.Dir(op.Path)) == "commitlog" {
-			return syncTime
-		}
-		return 0
-	})
+	s.Servers[0].Disk.Delay(slowLog(faultfs.OpSync, syncTime))
 	began := time.Now()
 	got := w.produceTogether(span(1, 3), span(3, 4), span(4, 5), span(5, 7), span(7, 8))
 	if took := time.Since(began); got != "1 3 4 5 7" || took < syncTime || took >= 3*syncTime {
@@ -151,21 +157,24 @@ func testStoredRecordIsNotReportedAsLost(t *testing.T) {
 			}
 		}
 	}
+	delaySlaves := func(delay func(faultfs.Op) time.Duration) {
+		s.Servers[(master+1)%3].Disk.Delay(delay)
+		s.Servers[(master+2)%3].Disk.Delay(delay)
+	}
 	w := s.dial(master)
 	w.wantAt(0, span(0, 1))
-	for number, timeout := range map[int32]int32{1: 1000, 2: 30_000} { // The endpoint gives up first, or the master does.
-		b := batch{producer: int64(100 + number), records: []kmsg.Record{{Value: []byte("unsure")}}}
-		host := s.Servers[master].Host
-		heal := s.Cut(func(from, to string) bool { return from != to && from == host && to != "10.7.2.1" })
+	for _, timeout := range []int32{1000, 30_000} { // The endpoint gives up first, or the master does.
+		b := batch{producer: int64(timeout), records: []kmsg.Record{{Value: []byte("unsure")}}}
+		delaySlaves(slowLog(faultfs.OpWrite, faultfs.Forever))
 		req := b.request("t", 0)
 		req.TimeoutMillis = timeout
 		code := kerr.TypedErrorForCode(ask[*kmsg.ProduceResponse](w, req).Topics[0].Partitions[0].ErrorCode)
 		if code != kerr.RequestTimedOut && code != kerr.NotEnoughReplicasAfterAppend {
 			t.Fatalf("with a timeout of %d ms, a record that is in the master's log gets %v", timeout, code)
 		}
-		heal()
+		delaySlaves(nil)
 		testrun.Eventually(t, "the record is acknowledged", func() bool { return w.produce("t", 0, b).ErrorCode == 0 })
-		time.Sleep(2 * time.Minute) // The group returns to its preferred master.
+		time.Sleep(time.Minute) // All slaves are in sync again.
 	}
 	s.wantValues("0 unsure unsure")
 }

@@ -89,6 +89,7 @@ func (h *SendHandler) checkNumbers(x *remoting.Exchange, req *produce.Request) e
 	if t := h.Topics.GetBytes(req.Topic); t == nil || !numbering.Agree(t.Attributes, string(used)) {
 		return protocol.Errorf(protocol.TopicNotExist, "topic %.255s: %v", req.Topic, protocol.ErrNumbersChanged)
 	}
+	req.NoIDs = true
 	req.Sequenced = req.SysFlag&message.FlagSequenced != 0
 	_, req.MayOvertake = x.Request.Fields.Get(sequence.FieldMayOvertake)
 	return nil
