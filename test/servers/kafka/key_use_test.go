@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/goddard-mq/goddard/internal/cli"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
 
@@ -23,8 +24,11 @@ func testRotationKnowsKafkaClients(t *testing.T) {
 	s.addUser("lake", "acl grant lake --produce orders --consume orders --group lake")
 	want := func(line, text string) {
 		t.Helper()
-		if output, _ := s.try("", strings.Fields(line)...); !strings.Contains(output, text) {
-			t.Errorf("%s: want %q in:\n%s", line, text, output)
+		var output strings.Builder
+		args := append(strings.Fields(line), "-n", s.NameServers()[0])
+		cli.Run(cli.WithEnv(t.Context(), s.Env(s.process)), args, strings.NewReader(""), &output, &output)
+		if !strings.Contains(output.String(), text) {
+			t.Errorf("%s: want %q in:\n%s", line, text, &output)
 		}
 	}
 	wantCode(t, "lake writes", s.dialAs("lake").produce("orders", 0, oneRecord).ErrorCode, nil)
