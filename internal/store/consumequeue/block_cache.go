@@ -4,6 +4,7 @@
 package consumequeue
 
 import (
+	"slices"
 	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/vsync"
@@ -79,4 +80,30 @@ func (q *Queue) readCached(dst []byte, n int64, count int) (_ []byte, ok bool) {
 		}
 	}
 	return append(dst, slot.data[from:to]...), true
+}
+
+// rememberedUnits holds the last two saved units of a queue that were looked up. Retention asks each queue with unread
+// messages again and again for its first message and its first unread one. With thousands of queues, the block cache
+// would lack them, and each look would open a file.
+type rememberedUnits struct {
+	version int64    // is that of the blockCache
+	numbers [2]int64 // has -1 for no unit
+	units   [2]Unit
+}
+
+// rememberedUnit is like unit, but uses and updates q.remembered. It remembers only what the block cache could hold.
+func (q *Queue) rememberedUnit(n int64) (Unit, error) {
+	known := rememberedUnits{version: q.set.cache.version.Load(), numbers: [2]int64{-1, -1}}
+	if last := q.remembered.Load(); last != nil && last.version == known.version {
+		known = *last
+	}
+	if i := slices.Index(known.numbers[:], n); i >= 0 && n >= 0 {
+		return known.units[i], nil
+	}
+	verified := !q.Packed() && !q.Recent(n) && q.Protected(n)
+	u, err := q.unit(n)
+	if err == nil && verified {
+		q.remembered.Store(&rememberedUnits{known.version, [2]int64{n, known.numbers[0]}, [2]Unit{u, known.units[0]}})
+	}
+	return u, err
 }

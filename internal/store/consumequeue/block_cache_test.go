@@ -44,6 +44,24 @@ func TestCachedBlockIsNotReadAgain(t *testing.T) {
 	}
 }
 
+func TestRememberedUnitsOutlastTheirBlock(t *testing.T) {
+	t.Parallel()
+	q := cachedQueue(t)
+	for range 2 {
+		for _, n := range []int64{0, 3} {
+			if u, err := q.Unit(n); err != nil || u != unit(n) {
+				t.Fatalf("unit %d is %+v, %v", n, u, err)
+			}
+		}
+		q.set.cache.slot(q.name, 0).queue = nil
+		must(t, q.files.WriteAt([]byte{0xFF}, 2*UnitSize-1))
+	}
+	q.set.DropCache()
+	if u, err := q.Unit(3); !errors.Is(err, ErrDamaged) {
+		t.Errorf("after a change, the unit is still read as %+v, %v", u, err)
+	}
+}
+
 func TestCachedBlockFollowsChanges(t *testing.T) {
 	t.Parallel()
 	other := Unit{PhysicalOffset: 300, Size: 100, TagsCode: 77}

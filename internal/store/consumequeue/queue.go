@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/disk/blocksum"
 	"github.com/goddard-mq/goddard/internal/disk/segment"
@@ -22,6 +23,8 @@ type Queue struct {
 	files unitFiles
 	ext   *extFiles      // nil: no ext units
 	sums  blocksum.Table // is empty in a packed queue, whose pages have their own checksums
+
+	remembered atomic.Pointer[rememberedUnits]
 
 	mu       vsync.Mutex
 	first    int64  // number of the first unit, fillers included
@@ -437,7 +440,7 @@ var ErrNoUnit = errors.New("no unit of this number")
 
 // Unit returns the unit of the message with a queue offset.
 func (q *Queue) Unit(offset int64) (Unit, error) {
-	u, err := q.unit(q.UnitNumber(offset))
+	u, err := q.rememberedUnit(q.UnitNumber(offset))
 	if err == nil && u.Count > 0 && offset < u.Base {
 		return Unit{}, ErrNoUnit
 	}

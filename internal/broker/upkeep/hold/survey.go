@@ -18,7 +18,7 @@ import (
 )
 
 // restFactor is how many times as long as a survey has taken the next one waits at least.
-const restFactor = 20
+const restFactor = 50
 
 // survey has the holds of all topics. It is not modified after it is published.
 type survey struct {

@@ -82,9 +82,17 @@ func (q logQueue) read(rest span) (pieces []diskshare.Piece, whole bool) {
 // logSizes remembers the pieces of whole chunks, so that each entry of a long backlog is read once. It is safe for
 // concurrent use. Only a master measures, and its queues never lose their newest messages.
 type logSizes struct {
-	mu       sync.Mutex
-	chunks   map[logQueue]map[int64][]diskshare.Piece // by the first offset of the chunk
-	logBegin int64                                    // is the argument of the last call of forgetBelow
+	mu     sync.Mutex
+	chunks map[logQueue]map[int64][]diskshare.Piece // by the first offset of the chunk
+	// parts holds the parts of chunks that this round of cleaning has used, and earlierParts those of the round before. A
+	// backlog that nobody reads has the same parts in each round.
+	parts, earlierParts map[chunkPart][]diskshare.Piece
+	logBegin            int64 // is the argument of the last call of forgetBelow
+}
+
+type chunkPart struct {
+	queue logQueue
+	span
 }
 
 // pieces returns the pieces of a span. After it has read maxChunks chunks, it estimates the rest as one piece.
@@ -116,17 +124,29 @@ func (all *logSizes) pieces(q logQueue, whole span, maxChunks int) (pieces []dis
 func (all *logSizes) get(q logQueue, chunk span) ([]diskshare.Piece, bool) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	pieces, known := all.chunks[q][chunk.from]
-	return pieces, known && chunk.to-chunk.from == chunkOffsets
+	if chunk.to-chunk.from == chunkOffsets {
+		pieces, known := all.chunks[q][chunk.from]
+		return pieces, known
+	}
+	part := chunkPart{q, chunk}
+	pieces, known := all.parts[part]
+	if !known {
+		if pieces, known = all.earlierParts[part]; known {
+			all.parts[part] = pieces
+		}
+	}
+	return pieces, known
 }
 
-// put ignores a part of a chunk.
 func (all *logSizes) put(q logQueue, chunk span, pieces []diskshare.Piece) {
-	if chunk.to-chunk.from < chunkOffsets {
-		return
-	}
 	all.mu.Lock()
 	defer all.mu.Unlock()
+	if chunk.to-chunk.from < chunkOffsets {
+		if all.parts != nil { // It is nil before the first round.
+			all.parts[chunkPart{q, chunk}] = pieces
+		}
+		return
+	}
 	if all.chunks == nil {
 		all.chunks = map[logQueue]map[int64][]diskshare.Piece{}
 	}
@@ -136,13 +156,16 @@ func (all *logSizes) put(q logQueue, chunk span, pieces []diskshare.Piece) {
 	all.chunks[q][chunk.from] = pieces
 }
 
-// forgetBelow forgets the chunks that have left a log which begins at a physical offset.
+// forgetBelow forgets the chunks that have left a log which begins at a physical offset. It begins a round of cleaning.
 func (all *logSizes) forgetBelow(logBegin int64) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
+	all.earlierParts = all.parts
+	all.parts = make(map[chunkPart][]diskshare.Piece, len(all.earlierParts))
 	if logBegin == all.logBegin {
 		return
 	}
+	all.earlierParts = nil
 	all.logBegin = logBegin
 	inLog := func(p diskshare.Piece) bool { return p.File >= logBegin }
 	for q, chunks := range all.chunks {

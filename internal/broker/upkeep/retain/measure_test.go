@@ -53,7 +53,10 @@ func TestPiecesHaveTheRealSizes(t *testing.T) {
 		check(span{0, count})
 		for range 50 {
 			from := rng.Int64N(count)
-			check(span{from, from + rng.Int64N(count-from+1)})
+			part := span{from, from + rng.Int64N(count-from+1)}
+			check(part)
+			sizes.forgetBelow(0)
+			check(part)
 		}
 		p.Want("remembered chunks", len(sizes.chunks[q]), "3")
 		sizes.forgetBelow(fileBytes)
