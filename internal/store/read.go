@@ -89,6 +89,7 @@ type reading struct {
 	// and size of the result. For example, maxTransferBytesOnMessageInMemory applies to a record at or above
 	// recentFrom, and maxTransferBytesOnMessageInDisk to an older record.
 	recentFrom int64
+	firstAt    int64 // is the physical offset of the first record of the result
 	// skipBelow is a physical offset below which records are skipped. When a log file turns out to be missing,
 	// skipBelow is set to the offset at which the next file starts.
 	skipBelow int64
@@ -249,6 +250,9 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 			continue
 		}
 		res.SuggestSlave = u.PhysicalOffset < x.recentFrom
+		if res.Count == 0 {
+			x.firstAt = u.PhysicalOffset
+		}
 		may, checkTags := x.matchesUnit(u)
 		if !may {
 			continue
@@ -311,7 +315,8 @@ func (x *reading) full(u consumequeue.Unit, count, resultBytes int) bool {
 	if u.PhysicalOffset >= x.recentFrom {
 		return after > int(x.cfg.MemoryBytes) || count >= x.cfg.memoryCount(x.r)
 	}
-	return after > int(x.cfg.DiskBytes) || count >= x.cfg.diskCount(x.r)
+	near := u.PhysicalOffset+int64(u.Size) <= x.firstAt+maxColdBlock
+	return after > int(x.cfg.DiskBytes) || count >= x.cfg.diskCount(x.r, near)
 }
 
 // readRecord reads the record to which the unit (queue entry) u points, and appends it to the result if it matches the

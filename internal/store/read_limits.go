@@ -23,10 +23,18 @@ func (c *LimitsConfig) memoryCount(r *ReadRequest) int {
 	return int(c.MemoryCount)
 }
 
-// diskCount is memoryCount for old messages.
-func (c *LimitsConfig) diskCount(r *ReadRequest) int {
-	if r.Large && c.DiskCount == defaultDiskCount {
-		return max(defaultDiskCount, min(int(c.LargeCount), c.memoryCount(r), maxLargeDiskCount))
+// diskCount is memoryCount for old messages. near is true if the next message lies so near the first one that it costs no
+// seek. It then gets into the result as a recent one would.
+func (c *LimitsConfig) diskCount(r *ReadRequest, near bool) int {
+	count := int(c.DiskCount)
+	if count != defaultDiskCount {
+		return count
 	}
-	return int(c.DiskCount)
+	if near {
+		count = max(count, int(c.MemoryCount))
+	}
+	if r.Large {
+		count = max(count, min(int(c.LargeCount), c.memoryCount(r), maxLargeDiskCount))
+	}
+	return count
 }

@@ -117,7 +117,10 @@ func TestReadStatuses(t *testing.T) {
 	old := open(t, withRoot(cfg, t.TempDir()))
 	put(t, old, batchOf("fifty", 0, 50, "x"))
 	put(t, old, msg("large", 0, strings.Repeat("x", 40<<10)), msg("large", 0, strings.Repeat("x", 40<<10)))
-	for topic, want := range map[string]string{"fifty": "FOUND 8 0 50: 0..7", "large": "FOUND 1 0 2: 0..0"} {
+	for range 10 {
+		put(t, old, msg("scattered", 0, "x"), msg("between", 0, strings.Repeat("x", 40<<10)))
+	}
+	for topic, want := range map[string]string{"fifty": "FOUND 32 0 50: 0..31", "scattered": "FOUND 8 0 10: 0..7", "large": "FOUND 1 0 2: 0..0"} {
 		b, res := old.Read(nil, &ReadRequest{Topic: topic, MaxCount: 32})
 		if got := fmt.Sprintf("%v %d %d %d:%s", res.Status, res.Next, res.Min, res.Max, runs(t, b, &res)); got != want || !res.SuggestSlave {
 			t.Errorf("old messages: got %q slave %v, want %q", got, res.SuggestSlave, want)
