@@ -14,6 +14,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/proxy/outlet"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
@@ -30,9 +31,11 @@ func endResponse(ctx context.Context, out *outlet.Response, messages int) {
 }
 
 // incomingWithin is newIncoming, but first reserves the memory of a decompressed body. That memory is nil for other bodies.
-func incomingWithin(ctx context.Context, topic *pb.Resource, r *message.Record) (*incoming, *budget.Reservation, error) {
+func incomingWithin(
+	ctx context.Context, topic *pb.Resource, r *message.Record, client remoting.Language,
+) (*incoming, *budget.Reservation, error) {
 	if r.SysFlag&message.FlagCompressed == 0 {
-		m := newIncoming(topic, r)
+		m := incomingOf(topic, r, r.Body, true, client)
 		connectionOf(ctx).setStoreHost(&m.Message)
 		return m, nil, nil
 	}
@@ -47,7 +50,7 @@ func incomingWithin(ctx context.Context, topic *pb.Resource, r *message.Record) 
 		memory.Release()
 		return nil, nil, err
 	}
-	m := incomingOf(topic, r, plain, damage == nil)
+	m := incomingOf(topic, r, plain, damage == nil, client)
 	connectionOf(ctx).setStoreHost(&m.Message)
 	return m, memory, nil
 }

@@ -6,6 +6,7 @@ package proxy
 import (
 	"bytes"
 	"crypto/md5"
+	"hash/crc32"
 	"io"
 	"strconv"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/klauspost/compress/gzip"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
@@ -32,14 +34,14 @@ type incoming struct {
 // newIncoming converts a stored message. The result aliases the body of r.
 func newIncoming(topic *pb.Resource, r *message.Record) *incoming {
 	if r.SysFlag&message.FlagCompressed == 0 {
-		return incomingOf(topic, r, r.Body, true)
+		return incomingOf(topic, r, r.Body, true, remoting.LanguageOther)
 	}
 	plain, err := decompress(r.Body, r.SysFlag, message.DefaultMaxDecompressed) // each client can decode other formats
-	return incomingOf(topic, r, plain, err == nil)
+	return incomingOf(topic, r, plain, err == nil, remoting.LanguageOther)
 }
 
 // incomingOf converts a stored message with its plain body. If the body is not readable, the client gets it as it is stored.
-func incomingOf(topic *pb.Resource, r *message.Record, plain []byte, readable bool) *incoming {
+func incomingOf(topic *pb.Resource, r *message.Record, plain []byte, readable bool, client remoting.Language) *incoming {
 	m := &incoming{offset: r.QueueOffset, attempt: r.ReconsumeTimes + 1}
 	p := &m.system
 	m.Topic, m.SystemProperties, m.Body = topic, p, plain
@@ -47,7 +49,7 @@ func incomingOf(topic *pb.Resource, r *message.Record, plain []byte, readable bo
 	if !readable {
 		m.Body, p.BodyEncoding = r.Body, pb.Encoding_GZIP
 	}
-	m.digest.Type, m.digest.Checksum = pb.DigestType_MD5, checksum(m.Body)
+	m.digest.Type, m.digest.Checksum = checksum(m.Body, client)
 	p.BodyDigest, p.BornTimestamp, p.StoreTimestamp = &m.digest, setMillis(&m.born, r.BornTimestamp), setMillis(&m.stored, r.StoreTimestamp)
 	p.StoreHost, p.QueueId, p.QueueOffset, p.DeliveryAttempt = r.StoreHost.String(), r.QueueID, &m.offset, &m.attempt
 	m.readProperties(r)
@@ -148,14 +150,24 @@ func setMillis(t *timestamppb.Timestamp, ms int64) *timestamppb.Timestamp {
 	return t
 }
 
-// checksum returns the MD5 digest in upper case, the only form that all clients verify alike.
-func checksum(body []byte) string {
+// largeBody is the size from which MD5 would be a large part of the cost of a delivery, in bytes.
+const largeBody = 8 << 10
+
+// checksum returns the digest of a body. MD5 in upper case is the only form that all clients verify alike. CRC32 is far cheaper,
+// but only Java's client can get it: some versions of the Go client expect it in lower case. A CRC that begins with a zero
+// is avoided, so that padding does not matter.
+func checksum(body []byte, client remoting.Language) (pb.DigestType, string) {
+	if len(body) >= largeBody && client == remoting.LanguageJava {
+		if crc := crc32.ChecksumIEEE(body); crc>>28 != 0 {
+			return pb.DigestType_CRC32, strings.ToUpper(strconv.FormatUint(uint64(crc), 16))
+		}
+	}
 	const digits = "0123456789ABCDEF"
 	var text [2 * md5.Size]byte
 	for i, b := range md5.Sum(body) {
 		text[2*i], text[2*i+1] = digits[b>>4], digits[b&15]
 	}
-	return string(text[:])
+	return pb.DigestType_MD5, string(text[:])
 }
 
 // decompress is message.Decompress, and also reads gzip.

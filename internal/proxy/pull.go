@@ -118,7 +118,7 @@ func (s *service) PullMessage(req *pb.PullMessageRequest, stream grpc.ServerStre
 		return err
 	}
 	for i := range records {
-		m, expanded, err := incomingWithin(ctx, repeated(req.MessageQueue.Topic), &records[i])
+		m, expanded, err := incomingWithin(ctx, repeated(req.MessageQueue.Topic), &records[i], languageOf(ctx))
 		if err == nil {
 			err = out.Send(&pb.PullMessageResponse{Content: &pb.PullMessageResponse_Message{Message: &m.Message}}, expanded)
 		}

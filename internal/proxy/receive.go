@@ -87,8 +87,9 @@ func (r *receiving) write(ctx context.Context, out *outlet.Response, status *pb.
 		return 0, err
 	}
 	topic = repeated(topic)
+	client := languageOf(ctx)
 	for i := range taken {
-		m, expanded, err := incomingWithin(ctx, topic, &taken[i].record)
+		m, expanded, err := incomingWithin(ctx, topic, &taken[i].record, client)
 		if err != nil {
 			return i, err
 		}
