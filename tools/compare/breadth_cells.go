@@ -80,8 +80,13 @@ var setups = []setup{
 			{name: "pull-128k", load: shell(0, `for i in 1 2 3; do rmqload pull -addr $BROKER -topic plain; done`)},
 			{name: "pull-3m", load: shell(0, `for i in 1 2 3; do rmqload pull -addr $BROKER -topic huge; done`)},
 			{name: "grpc-128k", reference: "pull-128k", before: newGroup,
-				load: shell(0, `grpcload receive -addr $GRPC -topic plain -group $NEW -size 131072 -n 2000`)},
+				load: shell(0, `grpcload receive -addr $GRPC -topic plain -group $NEW -size 131072 -n 2000 -language JAVA`)},
 		},
+	},
+	{
+		flags:   []string{"--set", "accessMessageInMemoryMaxRatio=0"},
+		prepare: []step{fillSmall},
+		cells:   []cell{{name: "pull-old", reference: "pull", load: pullSmall}},
 	},
 	{
 		flags:   []string{"--set", "mappedFileSizeCommitLog=33554432", "--set", "cleanResourceInterval=1000"},

@@ -56,13 +56,9 @@ func (s *server) fresh() string { return fmt.Sprint("round", s.rounds) }
 // start starts the server, and prepares it.
 func (s *server) start(u setup) error {
 	host := s.hosts[0]
-	args := []string{"server", "--listen", host, "--data", filepath.Join(s.dir, "data"), "--kafka-listen", s.addr(kafkaPort),
-		"--set", fmt.Sprint("mappedFileSizeCommitLog=", logFileBytes)}
-	if len(u.flags) > 0 { // They have their own size of log files.
-		args = append(args[:len(args)-2], u.flags...)
-	}
+	args := []string{"server", "--listen", host, "--data", filepath.Join(s.dir, "data"), "--kafka-listen", s.addr(kafkaPort)}
 	s.started = time.Now()
-	if err := s.launch(host, s.program, args...); err != nil {
+	if err := s.launch(host, s.program, append(args, u.flags...)...); err != nil {
 		return err
 	}
 	if err := retry(s.ctx, func(context.Context) error { return ready(s.addr(healthPort)) }); err != nil {

@@ -51,6 +51,7 @@ var (
 	batch     = flag.Int("max", 32, "messages per receive")
 	invisible = flag.Duration("invisible", time.Hour, "invisible time of received messages")
 	push      = flag.Bool("push", false, "receive as a push consumer, whose messages the server keeps invisible")
+	language  = flag.String("language", "GO", "language that the client claims, such as JAVA")
 	pids      = flag.String("pid", "", "pids of the server, comma separated, for their CPU and memory")
 	key       = flag.String("key", "", "USER:SECRET with which calls are signed")
 )
@@ -121,7 +122,7 @@ func connect(settings *pb.Settings) []*client {
 		must("connect", err)
 		c := &client{MessagingServiceClient: pb.NewMessagingServiceClient(conn)}
 		c.ctx = metadata.AppendToOutgoingContext(signed(), "x-mq-client-id", fmt.Sprintf("grpcload@%d@%d", os.Getpid(), i),
-			"x-mq-language", "GO", "x-mq-protocol", "v2", "x-mq-client-version", "5.1.4")
+			"x-mq-language", *language, "x-mq-protocol", "v2", "x-mq-client-version", "5.1.4")
 		route, err := c.QueryRoute(c.ctx, &pb.QueryRouteRequest{Topic: &pb.Resource{Name: *topic}, Endpoints: settings.AccessPoint})
 		must("route", failure(route, err))
 		if c.queues = route.MessageQueues; len(c.queues) == 0 {

@@ -11,7 +11,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// holdMetrics returns how much space each group holds.
+// holdMetrics returns how much space the largest holds take.
 func (src *Sources) holdMetrics(limit *seriesLimit) prometheus.Collector {
 	s := &scraped{}
 	bytes := s.describe("goddard_broker_log_hold_bytes",
@@ -25,9 +25,9 @@ func (src *Sources) holdMetrics(limit *seriesLimit) prometheus.Collector {
 		"Part of their space that the unread messages of a group in a topic hold. Sends are refused at 1.",
 		"consumer_group", "topic")
 	s.collect = func(out chan<- prometheus.Metric) {
-		name := func(h protocol.LogHold) [2]string { return [2]string{h.Topic, h.Group} }
-		largestFirst := func(h protocol.LogHold) int { return -h.Percent }
-		holds := atMostRanked(limit, slices.Clone(src.Holds()), name, largestFirst)
+		holds := slices.Clone(src.Holds())
+		slices.SortStableFunc(holds, func(a, b protocol.LogHold) int { return b.Percent - a.Percent })
+		holds = holds[:min(len(holds), limit.max(), maxDetailed)]
 		slices.SortFunc(holds, func(a, b protocol.LogHold) int {
 			return consumerLabels{group: a.Group, topic: a.Topic}.compare(consumerLabels{group: b.Group, topic: b.Topic})
 		})

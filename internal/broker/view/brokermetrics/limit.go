@@ -20,6 +20,10 @@ type seriesLimit struct {
 	exceeded faultlog.Fault
 }
 
+// maxDetailed limits the topics that get a histogram of message sizes, and the holds that get series. Only the largest ones
+// matter, and those of thousands of others would be most of a scrape.
+const maxDetailed = 500
+
 // atMost returns as many elements of all as l allows. If there are too many, it sorts them by topicRank and name, and
 // keeps the first. So each scrape selects the same series. name returns the topic and the group of an element.
 func atMost[E any](l *seriesLimit, all []E, name func(E) [2]string) []E {

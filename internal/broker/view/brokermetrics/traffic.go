@@ -4,6 +4,8 @@
 package brokermetrics
 
 import (
+	"cmp"
+	"slices"
 	"strconv"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -18,7 +20,7 @@ func (src *Sources) trafficMetrics(limit *seriesLimit) prometheus.Collector {
 	in := []string{"topic", "message_type", "is_system"}
 	messagesIn := s.describe("rocketmq_messages_in_total", "Stored messages.", in...)
 	bytesIn := s.describe("rocketmq_throughput_in_total", "Bytes of stored messages.", in...)
-	size := s.describe("rocketmq_message_size", "Histogram of the sizes of stored messages in bytes.", in...)
+	size := s.describe("rocketmq_message_size", "Histogram of the sizes of stored messages in bytes, for the 500 topics with the most bytes.", in...)
 	out := consumerLabelNames
 	messagesOut := s.describe("rocketmq_messages_out_total", "Messages that consumers received.", out...)
 	bytesOut := s.describe("rocketmq_throughput_out_total", "Bytes of messages that consumers received.", out...)
@@ -27,13 +29,18 @@ func (src *Sources) trafficMetrics(limit *seriesLimit) prometheus.Collector {
 
 	s.collect = func(c chan<- prometheus.Metric) {
 		puts := atMost(limit, src.Stats.AllPuts(), func(p stats.Puts) [2]string { return [2]string{p.Topic} })
-		for _, p := range puts {
+		if len(puts) > maxDetailed {
+			sortByBytes(puts)
+		}
+		for i, p := range puts {
 			system := strconv.FormatBool(src.Topics.IsSystem(p.Topic))
 			for t, h := range p.Sizes {
 				labels := []string{p.Topic, t.String(), system}
 				c <- counterOf(messagesIn, h.Count(stats.SizeBounds), labels...)
 				c <- counterOf(bytesIn, h.Sum(), labels...)
-				c <- h.Metric(stats.SizeBounds, 1, size, labels...)
+				if i < maxDetailed {
+					c <- h.Metric(stats.SizeBounds, 1, size, labels...)
+				}
 			}
 		}
 		for name, d := range map[string]*prometheus.Desc{stats.GroupGetNums: messagesOut, stats.GroupGetSize: bytesOut} {
@@ -50,6 +57,19 @@ func (src *Sources) trafficMetrics(limit *seriesLimit) prometheus.Collector {
 		}
 	}
 	return s
+}
+
+// sortByBytes puts the topics with the most stored bytes first.
+func sortByBytes(puts []stats.Puts) {
+	bytes := make(map[string]int64, len(puts)) // The histograms may change during the sort.
+	for _, p := range puts {
+		for _, h := range p.Sizes {
+			bytes[p.Topic] += int64(h.Sum())
+		}
+	}
+	slices.SortFunc(puts, func(a, b stats.Puts) int {
+		return cmp.Or(cmp.Compare(bytes[b.Topic], bytes[a.Topic]), cmp.Compare(a.Topic, b.Topic))
+	})
 }
 
 // groupCounts returns the counters with a name, for as many pairs of topic and group as limit allows.
