@@ -66,7 +66,7 @@ type conn struct {
 
 	producers producers
 	waits     map[string]*wait         // by broker group
-	searches  map[question]*timeSearch // have run out of time
+	searches  map[question]*timeSearch // are not complete
 }
 
 // refusal is a reason to close a connection that an operator should see. Other errors come from the network.

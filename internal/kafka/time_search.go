@@ -25,7 +25,7 @@ const (
 	lookBackBytes = 1 << 20
 	// maxLookBackStep limits the number of offsets that one step goes back.
 	maxLookBackStep = 1024
-	// resumeTime is how long a connection remembers a search that has run out of time.
+	// resumeTime is how long a connection remembers a search that is not complete.
 	resumeTime = time.Minute
 )
 
@@ -53,8 +53,8 @@ type timeSearch struct {
 	paused        time.Time
 }
 
-// findByTime answers a question about a queue with some bounds. The offset is -1 if no record is that new. If ctx ends
-// first, the client is told to ask again, and the search then continues.
+// findByTime answers a question about a queue with some bounds. The offset is -1 if no record is that new. After an
+// error, such as the end of ctx, the search continues when the client asks again.
 func (c *conn) findByTime(ctx context.Context, call *backend.Call, q question, bounds *multiread.Result) (offset, timestamp int64, err error) {
 	if err := c.reserve(ctx, maxReadBytes); err != nil {
 		return -1, -1, err
@@ -75,15 +75,15 @@ func (c *conn) findByTime(ctx context.Context, call *backend.Call, q question, b
 	if err == nil {
 		return s.offset, s.found, nil
 	}
-	if ctx.Err() == nil {
-		return -1, -1, err
+	if ctx.Err() != nil {
+		err = errSearching
 	}
 	if c.searches == nil || len(c.searches) >= maxPartitions {
 		c.searches = map[question]*timeSearch{}
 	}
 	s.paused = time.Now()
 	c.searches[q] = s
-	return -1, -1, errSearching
+	return -1, -1, err
 }
 
 // firstStored returns the offset of the first message that the broker has stored at the time of q, or later.

@@ -125,6 +125,13 @@ func testSearchByTimestamp(t *testing.T) {
 			t.Errorf("at %d: got %+v, want the offset %d with the timestamp %d", asked, got, offset, timestamp)
 		}
 	}
+
+	// No client of Kafka has numbered the queues of this topic.
+	s.run("topic create other -q 1")
+	s.run("produce other message")
+	if got := w.offset("other", 0, now); got.ErrorCode != 0 || got.Offset != 0 || got.Timestamp < now {
+		t.Errorf("in a topic of RocketMQ's clients: got %+v", got)
+	}
 }
 
 func TestFetchWaitsForMinBytes(t *testing.T) { virtual.Test(t, testFetchWaitsForMinBytes) }

@@ -7,7 +7,9 @@ package kafka_test
 
 import (
 	"context"
+	"fmt"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -15,21 +17,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/testcluster/testsite"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
 
-// beforeUpgrade starts a server on data that Java could still take back. The topic orders has one message.
-func beforeUpgrade(t *testing.T) *site {
+// beforeUpgrade starts a server on data whose last finished upgrade is that to a format. The topic orders has one message.
+func beforeUpgrade(t *testing.T, format int) *site {
 	data := t.TempDir()
 	s := single(t, "--data", data)
 	s.run("topic create orders -q 1")
 	s.run("produce orders old")
 	old := s.Servers[0]
 	old.Stop()
-	if err := statefile.Write(old.Disk, filepath.Join(data, "store", "config", "upgrade.json"), []byte(`{"finishedFormat":4}`)); err != nil {
+	finished := fmt.Appendf(nil, `{"finishedFormat":%d}`, format)
+	if err := statefile.Write(old.Disk, filepath.Join(data, "store", "config", "upgrade.json"), finished); err != nil {
 		t.Fatal(err)
 	}
 	if err := old.Disk.Remove(filepath.Join(data, "store", "inventory")); err != nil {
@@ -40,12 +44,32 @@ func beforeUpgrade(t *testing.T) *site {
 	return s
 }
 
+func TestIdempotenceDuringAnUpgrade(t *testing.T) { virtual.Test(t, testIdempotenceDuringAnUpgrade) }
+
+// A master of the previous release would need a window, and would store a batch that overtakes another.
+func testIdempotenceDuringAnUpgrade(t *testing.T) {
+	s := beforeUpgrade(t, dataformat.Full)
+	w := s.dial(0)
+	w.createTopic(nil, "t", 1)
+	if shown := s.run("topic describe t"); !strings.Contains(shown, "dedup.window=5m") {
+		t.Errorf("the topic has no window:\n%s", shown)
+	}
+	w.wantAt(0, span(0, 1))
+	if got := s.dial(0).produceTogether(span(1, 2)); got != "NOT_ENOUGH_REPLICAS" {
+		t.Fatalf("the first batch on a new connection gets %s", got)
+	}
+	s.run("cluster upgrade finish --yes")
+	s.dial(0).wantAt(1, span(1, 2))
+	s.dial(0).wantAt(0, span(0, 1))
+	s.wantValues("0 1")
+}
+
 func TestClientsWaitForTheEndOfAnUpgrade(t *testing.T) {
 	virtual.Test(t, testClientsWaitForTheEndOfAnUpgrade)
 }
 
 func testClientsWaitForTheEndOfAnUpgrade(t *testing.T) {
-	s := beforeUpgrade(t)
+	s := beforeUpgrade(t, dataformat.Reversible)
 	for _, req := range []kmsg.Request{
 		&kmsg.MetadataRequest{Version: 8},
 		&kmsg.InitProducerIDRequest{Version: 1},

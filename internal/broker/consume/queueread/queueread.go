@@ -3,7 +3,7 @@
 
 // Package queueread reads many queues at once for a reader that names no consumer group, and waits until one of many
 // queues has a message. It keeps nothing about its readers, who remember offsets by the numbers of queues. So it reads
-// only numbered topics. Package multiread defines the request.
+// only numbered topics for them. Package multiread defines the request.
 package queueread
 
 import (
