@@ -51,9 +51,9 @@ func (j *judgement) groups() {
 // showGroup returns the command with which the caller can see more about a group.
 func (f *Facts) showGroup(group string) string {
 	if f.Unlisted { // The other command needs the list of groups.
-		return "group check " + quoted(group)
+		return "group check " + admin.ShellWord(group)
 	}
-	return "group describe " + quoted(group)
+	return "group describe " + admin.ShellWord(group)
 }
 
 // Blind reports whether findings about groups may be missing for a while, as during and after an election.
@@ -92,7 +92,7 @@ func (j *judgement) consumers() {
 		if c.Kind == protocol.FaultHoldsLog && len(j.Checks) > 1 { // Each broker group has its own numbers.
 			cause = c.Broker + ": " + cause
 		}
-		f := j.add(Kind(c.Kind), Warning, OfGroup, c.Group, "group check "+quoted(c.Group), cause)
+		f := j.add(Kind(c.Kind), Warning, OfGroup, c.Group, "group check "+admin.ShellWord(c.Group), cause)
 		f.grace = faultGrace[c.Kind]
 		if c.Since > 0 {
 			f.Since = time.UnixMilli(c.Since)
@@ -131,7 +131,7 @@ func (j *judgement) consumers() {
 		j.add(NoMembers, Warning, OfGroup, group, j.showGroup(group), j.Say("The group has unread messages, but consumes nothing."))
 	}
 	for _, u := range Unattended(j.Checks, protocol.UnattendedLetters) {
-		j.add(DeadLetters, Warning, OfGroup, u.Group, "dlq reasons "+quoted(u.Group),
+		j.add(DeadLetters, Warning, OfGroup, u.Group, "dlq reasons "+admin.ShellWord(u.Group),
 			j.Say("New dead letters in the last %d minutes: %d.", protocol.RecentMinutes, u.Waiting)).count = u.Waiting
 	}
 }

@@ -5,7 +5,6 @@ package findings
 
 import (
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -131,12 +130,4 @@ func Within(list []Finding, namespace string, w Words) []Finding {
 // Of returns the findings of some kinds.
 func Of(list []Finding, kinds ...Kind) []Finding {
 	return slices.DeleteFunc(slices.Clone(list), func(f Finding) bool { return !slices.Contains(kinds, f.Kind) })
-}
-
-// quoted returns the name of a topic or group as an argument for a shell.
-func quoted(name string) string {
-	if strings.Contains(name, "|") {
-		return `"` + name + `"`
-	}
-	return name
 }

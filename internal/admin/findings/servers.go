@@ -211,7 +211,7 @@ func (j *judgement) sends(n *clusteradmin.NodeInfo, title string) {
 			j.Say("Broker %s refused messages %s ago: %d since its start.", title, j.Since(last), int64(n.Number("putMessageFailedTimes"))))
 	}
 	for topic := range strings.FieldsSeq(n.Table[protocol.RefusedTopicsKey]) {
-		j.add(TopicRefused, Error, OfTopic, topic, "topic describe "+quoted(topic),
+		j.add(TopicRefused, Error, OfTopic, topic, "topic describe "+admin.ShellWord(topic),
 			j.Say("%s refuses sends to topic %s, because unread messages fill the disk: %s", n.Name, topic, protocol.HoldRemedy(topic)))
 	}
 	if count := int64(n.Number(protocol.UnaskedKey)); count > 0 {
