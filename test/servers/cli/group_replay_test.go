@@ -10,7 +10,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -61,6 +64,33 @@ func TestReplayAppliesTheFilter(t *testing.T) {
 			r.says(replayAll+" -o json", exitOK, `"sent":4`)
 		})
 	}
+}
+
+func TestReplayKeepsTheSidesOfALane(t *testing.T) {
+	t.Parallel()
+	r := startKind(t, "pull", true)
+	r.run("offset reset G T --to beginning")
+	r.run("group create lane --lane-of G --lane-filter KEYS='b' --lane-fallback never")
+	joins := protocol.ConsumerData{GroupName: "lane", ConsumeType: protocol.ConsumePassively, MessageModel: protocol.Clustering}
+	joins.SubscriptionDataSet = []*protocol.SubscriptionData{{Topic: "T", SubString: kindFilter}, {Topic: "%RETRY%lane", SubString: "*"}}
+	heartbeat := protocol.HeartbeatData{ClientID: "canary", ConsumerDataSet: []protocol.ConsumerData{joins}}
+	r.ask(protocol.HeartBeat, nil, javajson.Marshal(heartbeat, javajson.Bare))
+	r.send("a", "b", "c")
+	r.finish(r.receives("a"))
+	r.finish(r.receives("c"))
+	r.says(replayAll, exitOK, "2 messages replayed")
+
+	// The lane commits only after it has read.
+	pull := &protocol.PullRequest{
+		Group: []byte("lane"), Topic: []byte("T"), MaxMessages: 32, SysFlag: protocol.PullSubscription, Subscription: []byte(kindFilter),
+	}
+	resp, err := r.conn.Call(t.Context(), r.cluster.Brokers[0].Addr, &remoting.Command{Code: protocol.PullMessage, Header: pull})
+	r.must(err)
+	if d := r.decode(resp); d == nil || string(d.Body) != "b" {
+		t.Fatalf("the lane gets %v: %d %s", d, resp.Code, resp.Remark)
+	}
+	r.must(groupadmin.Commit(t.Context(), r.conn, admin.Broker{Addr: r.cluster.Brokers[0].Addr}, "lane", "T", 0, 3))
+	r.says("group replay lane --from 1h", exitOK, "1 message replayed")
 }
 
 func TestReplayContinuesAtAPlace(t *testing.T) {

@@ -136,7 +136,7 @@ func (r *releases) failOver() {
 
 // replay sends a group a time again. It loses the master after its plan, and once more after two copies.
 func (r *releases) replay(job *replay.Replay) {
-	attempt := 0
+	attempt, sent := 0, 0
 	r.do("replay "+job.Group, func() error {
 		plan, err := change.Make(r.ctx, r.admin(), everywhere, job, change.Answer{}) // No answer is needed, because nothing is missing.
 		if err != nil {
@@ -148,9 +148,8 @@ func (r *releases) replay(job *replay.Replay) {
 		if _, err := plan.Apply(r.ctx); err != nil {
 			return err
 		}
-		sent := 0
 		_, err = job.Send(r.ctx, r.admin(), nil, func(m messageadmin.Resent) error {
-			if sent++; sent == 2 && job.Next == (replay.Cursor{}) {
+			if sent++; sent == 2 {
 				r.failOver()
 				return errors.New("interrupted")
 			}

@@ -183,6 +183,28 @@ func TestSituations(t *testing.T) {
 	}
 }
 
+// A lane has no offset until its first commit.
+func TestMessagesBeforeTheFirstCommit(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.pull(500, 520)
+	s.wait(5)
+	s.consume(520, 530)
+	s.wait(60)
+	s.want(-10, 10, "at 500: [{500 530}]")
+	if q := s.query(-10, 10); q.Since != 0 {
+		t.Errorf("the start is known, but the history is complete since %d", q.Since)
+	}
+
+	// A client that only commits does not show where it has started.
+	s = newSite(t)
+	s.offsets.SetPulled([]byte("T"), []byte("G"), 0, offset.Pull{From: 530, Next: 530, At: s.now(), By: 1, Commits: true, Commit: 530})
+	s.commit(530)
+	if q := s.query(-10, 10); q.Since != s.now().UnixMilli() {
+		t.Errorf("the start is unknown, but the history is complete since %d", q.Since)
+	}
+}
+
 func TestLostHistoryIsReported(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)

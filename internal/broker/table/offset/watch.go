@@ -109,25 +109,34 @@ func (t *Table) watchCommitLocked(e *entry, q *queue, offset int64) {
 	before, _, started := q.position()
 	switch after, _, ok := next.position(); {
 	case !ok:
-	case !started:
+	case !started && q.pulledAt == 0:
 		t.jumpLocked(e, q, after)
-	case after < before:
+	case !started, after < before:
 		t.passLocked(e, q)
 		t.passLocked(e, &next)
 	}
 }
 
-// watchPullLocked is called before a pull is stored. It reports a pull that has gone back.
+// watchPullLocked is called before a pull is stored. It reports the first pull of a group without an offset, and a
+// pull that has gone back.
 func (t *Table) watchPullLocked(e *entry, q *queue, p *Pull) {
 	from := p.Next
 	if p.By != 0 { // A pop has no first offset.
 		from = min(from, p.From)
 	}
 	at, delivered, started := q.position()
-	if !started || q.has[reset] || from < 0 || (from >= at && p.Next >= delivered) {
+	first := !started && q.pulledAt == 0
+	back := started && !q.has[reset] && (from < at || p.Next < delivered)
+	if from < 0 || (!first && !back) {
 		return
 	}
-	if w := t.watcherOf(e); w != nil {
+	switch w := t.watcherOf(e); {
+	case w == nil:
+	case back:
 		w.Passed(e.position(q, min(at, from), delivered))
+	case p.Commits && p.Commit > 0: // The client has read before, as Kafka's clients do, so its start is unknown.
+		w.Passed(e.position(q, min(p.Commit, from), from))
+	default:
+		w.Jumped(e.position(q, from, from))
 	}
 }
