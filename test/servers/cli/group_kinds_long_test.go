@@ -107,13 +107,13 @@ var groupOperations = map[string]func(r *kindRig, member bool){
 	},
 	"new queue": func(r *kindRig, _ bool) {
 		r.run("offset skip G T --yes")
-		r.run("topic update T -q 2")
+		r.run("topic update T -q 2 --force") // The queues of a lite topic's parent change only when it is idle.
 		r.queues = 2
 		r.send("d", "e")
 		r.lags(2, 0)
 		r.finish(r.receives("d"))
 		r.finish(r.receives("e"))
-		r.run("topic shrink T -q 1 --settle 0s")
+		r.run("topic shrink T -q 1 --settle 0s --force")
 	},
 	"check and delete": func(r *kindRig, _ bool) {
 		r.shows("group check G", "(?i)no (fault|problem)") // waits for the first check of the broker

@@ -140,6 +140,7 @@ func TestWhoWaits(t *testing.T) {
 		"declared as orderly":          {offsets: []int64{3, 4}, declared: true, waits: true},
 		"parent finished":              {offsets: []int64{0, 5}, declared: true},
 		"no offset in the parent":      {declared: true, waits: true},
+		"an offset only elsewhere":     {offsets: []int64{3}, declared: true, waits: true},
 		"an old queue":                 {queue: 1, declared: true},
 		"not orderly":                  {offsets: []int64{0, 0}},
 		"locks":                        {offsets: []int64{0, 0}, prepare: lock, waits: true},

@@ -65,7 +65,10 @@ func (s *Service) Unfinished(r Reader, q store.QueueName) iter.Seq[Span] {
 		for id, end := range t.Growth.Ancestors(q.QueueID) {
 			from, committed := s.d.Offsets.Query(q.Topic, r.Name, id)
 			if !committed {
-				from, _ = s.d.Offsets.Started(q.Topic, r.Name, id)
+				from = 0
+				if start, started := s.d.Offsets.Started(q.Topic, r.Name, id); started {
+					from = start
+				}
 			}
 			if end >= 0 && from >= end {
 				continue

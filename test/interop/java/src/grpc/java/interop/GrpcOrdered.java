@@ -34,9 +34,9 @@ public final class GrpcOrdered {
     } else {
       work(config, args[1]);
     }
-    System.out.println("ready");
+    System.out.println("@ready");
     System.in.readAllBytes();
-    System.out.println("stopped");
+    System.out.println("@stopped");
     Runtime.getRuntime().halt(0);
   }
 
@@ -46,11 +46,11 @@ public final class GrpcOrdered {
         String key = "k" + i % keys;
         String body = key + ":" + i / keys;
         producer.send(CLIENTS.newMessageBuilder().setTopic(topic).setMessageGroup(key).setBody(body.getBytes(UTF_8)).build());
-        System.out.println("acked " + body);
+        System.out.println("@acked " + body);
         Thread.sleep(pause);
       }
     } catch (ClientException | InterruptedException e) {
-      System.out.println("failed " + e.toString().replaceAll("\\s+", " "));
+      System.out.println("@failed " + e.toString().replaceAll("\\s+", " "));
     }
   }
 
@@ -59,7 +59,7 @@ public final class GrpcOrdered {
         .setSubscriptionExpressions(Map.of(topic, FilterExpression.SUB_ALL)).setMessageListener(m -> {
           MessageViewImpl stored = (MessageViewImpl) m;
           long now = System.nanoTime();
-          System.out.println("consumed " + stored.getMessageQueue().getQueueId() + " " + stored.getOffset() + " 0 " + now + " " + now + " "
+          System.out.println("@consumed " + stored.getMessageQueue().getQueueId() + " " + stored.getOffset() + " 0 " + now + " " + now + " "
               + topic + " " + m.getMessageId() + " - " + UTF_8.decode(m.getBody()));
           return ConsumeResult.SUCCESS;
         }).build();
