@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/admin/messagefile"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/sleep"
@@ -34,6 +33,21 @@ var (
 	ErrRefused     = errors.New("the broker refuses this message")
 	ErrMaybeStored = errors.New("the broker did not confirm the send, so the message may be stored")
 )
+
+// FileMessage is the message of one line of a file. Package messagefile has the parser, which the SDK must not depend on.
+type FileMessage struct {
+	Line  int
+	Bytes int    // is the length of the line
+	Topic string // to which it was first sent; "" if the line names none
+	// Broker and Queue are where it was stored in Topic. Queue is -1 if that is unknown.
+	Broker     string
+	Queue      int32
+	Born       time.Time // zero if the line has no time
+	Stored     time.Time // zero if the line has no time in the form of an export
+	Flag       int32
+	Properties map[string]string // including id, tag and keys, with RocketMQ's names
+	Body       []byte
+}
 
 // Importer sends messages of a file to one topic. The stored messages are always the beginning of the file. It is not safe for
 // concurrent use.
@@ -83,7 +97,7 @@ type Imported struct {
 // The end of ctx does not interrupt a request.
 //
 // Every error but ErrRefused ends the iteration. After any error but ErrMaybeStored, the message is not stored, and no later one is.
-func (im *Importer) Send(ctx context.Context, msgs []*messagefile.Message) iter.Seq2[Imported, error] {
+func (im *Importer) Send(ctx context.Context, msgs []*FileMessage) iter.Seq2[Imported, error] {
 	return func(yield func(Imported, error) bool) {
 		copies, unprepared := im.prepareAll(ctx, msgs)
 		for at := 0; at < len(copies); {
@@ -111,7 +125,7 @@ func (im *Importer) Send(ctx context.Context, msgs []*messagefile.Message) iter.
 }
 
 // prepareAll returns the copies of msgs, up to the first error.
-func (im *Importer) prepareAll(ctx context.Context, msgs []*messagefile.Message) (copies []*outgoing, err error) {
+func (im *Importer) prepareAll(ctx context.Context, msgs []*FileMessage) (copies []*outgoing, err error) {
 	for _, m := range msgs {
 		o, err := im.prepare(ctx, m)
 		if err != nil {
@@ -123,7 +137,7 @@ func (im *Importer) prepareAll(ctx context.Context, msgs []*messagefile.Message)
 }
 
 // prepare returns the copy of a message, with its queues.
-func (im *Importer) prepare(ctx context.Context, m *messagefile.Message) (*outgoing, error) {
+func (im *Importer) prepare(ctx context.Context, m *FileMessage) (*outgoing, error) {
 	properties := maps.Clone(m.Properties)
 	if properties[message.PropUniqueKey] == "" {
 		properties[message.PropUniqueKey] = message.NewUniqueID()
@@ -173,7 +187,7 @@ func (im *Importer) sendPatiently(ctx context.Context, copies []*outgoing) (n in
 func (im *Importer) Compacted() bool { return im.places != nil }
 
 // Check returns an error if brokers would refuse a message for its size, or for a missing key.
-func (im *Importer) Check(ctx context.Context, m *messagefile.Message) error {
+func (im *Importer) Check(ctx context.Context, m *FileMessage) error {
 	if im.Compacted() && m.Properties[message.PropKeys] == "" {
 		return errors.New("the topic is compacted, so each message needs the field keys")
 	}
@@ -182,7 +196,7 @@ func (im *Importer) Check(ctx context.Context, m *messagefile.Message) error {
 
 // checkSize returns an error if all brokers of the topic would refuse a message for its size. It returns nil if they do not show their limit
 // to this user.
-func (im *Importer) checkSize(ctx context.Context, m *messagefile.Message) error {
+func (im *Importer) checkSize(ctx context.Context, m *FileMessage) error {
 	if len(m.Body) <= compressAbove {
 		return nil
 	}
@@ -224,7 +238,7 @@ func passes(err error) bool {
 	return !ok || slices.Contains([]int32{protocol.SystemBusy, protocol.ServiceNotAvailable, protocol.FlowControl}, response.Code)
 }
 
-func outgoingOf(m *messagefile.Message, properties map[string]string) (*outgoing, error) {
+func outgoingOf(m *FileMessage, properties map[string]string) (*outgoing, error) {
 	o := &outgoing{flag: m.Flag, born: time.Now().UnixMilli(), body: m.Body, properties: copiedProperties(message.AppendProperties(nil, properties))}
 	o.source = protocol.UnknownSource
 	if protocol.CheckTopic(m.Topic) == nil {
@@ -247,7 +261,7 @@ func outgoingOf(m *messagefile.Message, properties map[string]string) (*outgoing
 
 // queueOf selects a queue. Messages with the same sharding key, or else from the same queue, stay in one queue. In a topic with a deduplication
 // window, other messages go to the group at which a producer would repeat them.
-func (im *Importer) queueOf(m *messagefile.Message, properties map[string]string) protocol.MessageQueue {
+func (im *Importer) queueOf(m *FileMessage, properties map[string]string) protocol.MessageQueue {
 	rt := im.layout
 	if q, keyed := producerQueue(rt, func(name string) string { return properties[name] }, im.places != nil); keyed {
 		return q

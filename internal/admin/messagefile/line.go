@@ -19,25 +19,14 @@ import (
 
 	"github.com/tidwall/gjson"
 
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Message is the message of one line.
-type Message struct {
-	Line  int
-	Bytes int    // is the length of the line
-	Topic string // to which it was first sent; "" if the line names none
-	// Broker and Queue are where it was stored in Topic. Queue is -1 if that is unknown.
-	Broker     string
-	Queue      int32
-	Born       time.Time // zero if the line has no time
-	Stored     time.Time // zero if the line has no time in the form of an export
-	Flag       int32
-	Properties map[string]string // including id, tag and keys, with RocketMQ's names
-	Body       []byte
-}
+type Message = messageadmin.FileMessage
 
 // ignored lists the fields of exports that describe the stored copy, and are not part of a message.
 var ignored = []string{
