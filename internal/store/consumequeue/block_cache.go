@@ -97,13 +97,20 @@ func (q *Queue) rememberedUnit(n int64) (Unit, error) {
 	if last := q.remembered.Load(); last != nil && last.version == known.version {
 		known = *last
 	}
-	if i := slices.Index(known.numbers[:], n); i >= 0 && n >= 0 {
+	if i := slices.Index(known.numbers[:], n); i >= 0 && q.inFiles(n) {
 		return known.units[i], nil
 	}
-	verified := !q.Packed() && !q.Recent(n) && q.Protected(n)
+	verified := !q.Packed() && q.inFiles(n) && q.Protected(n)
 	u, err := q.unit(n)
 	if err == nil && verified {
 		q.remembered.Store(&rememberedUnits{known.version, [2]int64{n, known.numbers[0]}, [2]Unit{u, known.units[0]}})
 	}
 	return u, err
+}
+
+// inFiles reports whether unit n is saved, and has not expired.
+func (q *Queue) inFiles(n int64) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.first <= n && n < q.saved
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/apierror"
+	"github.com/goddard-mq/goddard/internal/console/display"
 	"github.com/goddard-mq/goddard/internal/console/naming"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
@@ -172,7 +173,8 @@ func (b *batchSend) stored(i int, m *client.Message, r *client.SendResult, err e
 
 // fail sets the result of a message that has failed. Unless the message itself is invalid, that ends the sending.
 func (b *batchSend) fail(i int, err error, invalid bool) {
-	b.results[i] = sendResult{Status: apierror.StatusOf(err), Error: err.Error(), MaybeStored: maybeStored(err)}
+	text := apierror.Text(&display.Printer{Lang: b.c.Lang}, err)
+	b.results[i] = sendResult{Status: apierror.StatusOf(err), Error: text, MaybeStored: maybeStored(err)}
 	if b.stopped == nil && !invalid {
 		b.stopped = err
 	}
