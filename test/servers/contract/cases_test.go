@@ -294,6 +294,8 @@ var cases = []tableCase{{
 }, {
 	table: "lost messages", stateless: "each broker reports its own recent losses, which no client sees",
 }, {
+	table: "growths of ordered topics", stateless: "they are an attribute of their topic",
+}, {
 	table: "closed queues", stateless: "they are an attribute of their topic",
 }, {
 	table: "offsets in new queues", stateless: "they are ordinary consumer offsets",

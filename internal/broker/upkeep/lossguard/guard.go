@@ -11,6 +11,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/readers"
@@ -54,7 +55,11 @@ type Deps struct {
 }
 
 // Guard refuses lossy changes. All methods may be called concurrently.
-type Guard struct{ d Deps }
+type Guard struct {
+	d Deps
+	// routeTimedOut is when a route has last taken too long, or nil.
+	routeTimedOut atomic.Pointer[time.Time]
+}
 
 // New returns a Guard.
 func New(d Deps) *Guard { return &Guard{d: d} }

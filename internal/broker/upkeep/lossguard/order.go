@@ -23,6 +23,8 @@ import (
 const (
 	// idleAfter is for how long an ordered topic must have had no message before its keys may move.
 	idleAfter = 10 * time.Second
+	// routePause is for how long new topics are not looked up after a route has taken too long.
+	routePause = 10 * time.Second
 	// permissionSetting closes a broker group for sends.
 	permissionSetting = "brokerPermission"
 	// stopProducers is the way to move keys safely.
@@ -106,11 +108,15 @@ func (g *Guard) judgeTopic(ctx context.Context, name string, changes map[string]
 	maps.DeleteFunc(changes, func(group string, t *protocol.ProposedTopic) bool { return !movesKeys(places[group], t) })
 	hasOrder := func() bool { return slices.ContainsFunc(slices.Collect(maps.Values(places)), isOrdered) }
 	// Without controllers, only the route shows whether a topic that is new here exists elsewhere.
-	mayExist := len(places) == 0 && !g.d.Peers.Metadata.Shared()
+	mayExist := len(places) == 0 && !g.d.Peers.Metadata.Shared() && !g.routesAreSlow()
 	if len(changes) == 0 || !(hasOrder() || mayExist) {
 		return false, ""
 	}
+	began := time.Now()
 	unknown := g.d.Peers.addRouted(ctx, name, g.d.Broker, places)
+	if time.Since(began) >= routeTimeout {
+		g.routeTimedOut.Store(new(time.Now()))
+	}
 	maps.DeleteFunc(changes, func(group string, t *protocol.ProposedTopic) bool { return !movesKeys(places[group], t) })
 	if len(changes) == 0 || !hasOrder() {
 		return false, ""
@@ -145,6 +151,13 @@ func (g *Guard) judgeTopic(ctx context.Context, name string, changes map[string]
 			"The brokers cannot keep the order, because %s. Instead, %s", name, use, obstacle, stopProducers)
 	}
 	return false, ""
+}
+
+// routesAreSlow reports whether a route has recently taken too long. New topics do not wait for another one then, because
+// a silent name server would hold up all administration.
+func (g *Guard) routesAreSlow() bool {
+	last := g.routeTimedOut.Load()
+	return last != nil && time.Since(*last) < routePause
 }
 
 // obstacle returns why a change of a topic that is on one broker group is no growth, or "".
