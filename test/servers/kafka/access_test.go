@@ -263,7 +263,8 @@ func testStalledClientsStopNobody(t *testing.T) {
 		s.produce(&kgo.Record{Topic: "t", Value: make([]byte, 900_000)})
 	}
 	for range 100 { // Each announces a request, and sends only its start.
-		_, _ = io.WriteString(s.dial(0), "\x00\x40\x00\x00\x00\x00")
+		_, _ = io.WriteString(s.dial(0), "\x00\x40\x00\x00\x00\x00") // Produce reserves memory only as its batches arrive.
+		_, _ = io.WriteString(s.dial(0), "\x00\x04\x00\x00\x00\x03") // Metadata reserves 4 MiB at once.
 	}
 	time.Sleep(time.Second)
 	s.produce(&kgo.Record{Topic: "t", Value: make([]byte, 900_000)})
