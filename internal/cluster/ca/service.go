@@ -144,55 +144,60 @@ var (
 
 // Begin adds a next CA, unless there is one.
 func (s *Service) Begin(ctx context.Context) error {
-	return s.update(ctx, "the cluster has a next CA", func(e *entry) (changedID string, err error) {
+	next, err := generate(s.d.Now())
+	if err != nil {
+		return err
+	}
+	changed, err := s.update(ctx, func(e entry) (*entry, error) {
 		if e.Next != nil {
-			return "", nil
+			return nil, nil
 		}
-		next, err := generate(s.d.Now())
-		e.Next = &next
-		return next.id(), err
+		return &entry{Current: e.Current, Next: &next}, nil
 	})
+	if changed {
+		s.d.Logger.Info("the cluster has a next CA", "id", next.id(), events.Key.Attr())
+	}
+	return err
 }
 
 // Finish replaces the current CA by the next one, which must have the id. A repetition succeeds.
 func (s *Service) Finish(ctx context.Context, id string) error {
-	return s.update(ctx, "the cluster's CA was replaced", func(e *entry) (changedID string, err error) {
+	changed, err := s.update(ctx, func(e entry) (*entry, error) {
 		switch {
 		case e.Current.id() == id:
-			return "", nil
+			return nil, nil
 		case e.Next == nil || e.Next.id() != id:
-			return "", ErrNotNext
+			return nil, ErrNotNext
 		}
-		*e = entry{Current: *e.Next}
-		return id, nil
+		return &entry{Current: *e.Next}, nil
 	})
+	if changed {
+		s.d.Logger.Info("the cluster's CA was replaced", "id", id, events.Key.Attr())
+	}
+	return err
 }
 
-// update stores what change makes of the newest entry, and logs the event. change returns the id of the CA that it has
-// added or promoted, or "" if there is nothing to store.
-func (s *Service) update(ctx context.Context, event string, change func(*entry) (changedID string, err error)) error {
+// update stores what change makes of the newest entry. change returns nil if the entry can stay.
+func (s *Service) update(ctx context.Context, change func(entry) (*entry, error)) (changed bool, err error) {
 	if err := s.d.Metadata.Sync(ctx); err != nil {
-		return err
+		return false, err
 	}
 	for {
 		old, exists := s.d.Metadata.Get(metadata.Authority, entryKey)
 		if !exists {
-			return ErrNoCA
+			return false, ErrNoCA
 		}
-		var value entry
-		if err := old.Decode(&value); err != nil {
-			return err
+		var before entry
+		if err := old.Decode(&before); err != nil {
+			return false, err
 		}
-		id, err := change(&value)
-		if err != nil || id == "" {
-			return err
+		after, err := change(before)
+		if after == nil {
+			return false, err
 		}
-		_, err = s.d.Metadata.Change(ctx, metadata.Put(metadata.Authority, entryKey, value).If(old.Revision))
-		if err == nil {
-			s.d.Logger.Info(event, "id", id, events.Key.Attr())
-		}
+		_, err = s.d.Metadata.Change(ctx, metadata.Put(metadata.Authority, entryKey, after).If(old.Revision))
 		if !errors.Is(err, metadata.ErrConflict) || ctx.Err() != nil {
-			return err
+			return err == nil, err
 		}
 	}
 }
