@@ -132,10 +132,10 @@ func ListAccess(ctx context.Context, c *api.Call, in *accessQuery) (*accessList,
 	} else if listing.LogOnly {
 		list.Mode = "log"
 	}
-	if len(listing.Users) == 0 {
-		return list, err
+	use := new(diagnosis.KeyReport)
+	if len(listing.Users) > 0 {
+		use = diagnosis.KeyUse(ctx, c.Admin, c.Target)
 	}
-	use := diagnosis.KeyUse(ctx, c.Admin, c.Target)
 	list.Unasked = unaskedServers(use)
 	for _, u := range listing.Users {
 		if strings.Contains(strings.ToLower(u.Name), strings.ToLower(in.Text)) {
