@@ -6,6 +6,7 @@ package broker
 import (
 	"context"
 
+	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/handler"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -46,6 +47,9 @@ func (g Guests) Disconnect(conn *remoting.Conn) {
 	}
 	g.b.connections.Disconnect(conn)
 }
+
+// IsMaster reports whether the broker stores sends itself now.
+func (g Guests) IsMaster() bool { return g.b.role.Serves(router.SettledMaster) }
 
 // Serving ends when the broker begins to stop, or to open again.
 func (g Guests) Serving() context.Context { return g.b.background.Ending() }

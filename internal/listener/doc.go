@@ -37,7 +37,7 @@
 //   - In the messages that it relays, the listener normally replaces the broker's address with its own (store_host.go).
 //   - A request that may have reached a broker is never sent again, because the broker might execute it twice. The
 //     exceptions are heartbeats and UNREGISTER_CLIENT, since repeating them is harmless (presence.go). A send that a
-//     stopping broker has refused without executing it goes to the next master (peer.repeats).
+//     stopping broker has refused without executing it goes to the next master (repeat.go).
 //   - Brokers answer all requests about members, except while the pulls of a Java 4.9 client restart (lost_pulls.go).
 //   - The listener holds no lock while it calls a method of a peer or of a network connection.
 package listener

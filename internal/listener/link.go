@@ -74,16 +74,6 @@ func keep(x *remoting.Exchange) (w waitingRequest, ok bool) {
 	return w, true
 }
 
-// repeat passes a request that a former peer has not executed to the next one.
-func (l *link) repeat(w waitingRequest) {
-	if p := l.connectFor(w); p != nil {
-		w.memory.Release()
-		p.serve(w.Exchange)
-		l.session.server.batch.flush()
-		l.session.conn.Flush()
-	}
-}
-
 // connectFor makes a request, which may be zero, wait for a new peer. If the link has got one meanwhile, it returns that peer instead.
 func (l *link) connectFor(w waitingRequest) *peer {
 	l.mu.Lock()

@@ -61,10 +61,13 @@ func (p *peer) usable() bool {
 
 // serve passes a request on. The batch must be flushed afterwards.
 func (p *peer) serve(x *remoting.Exchange) {
-	if p.local != nil {
-		p.local.ServeCommand(x)
-	} else {
+	switch {
+	case p.local == nil:
 		p.forward(x)
+	case p.local.IsMaster():
+		p.local.ServeCommand(x)
+	default:
+		p.serveAtReplica(x)
 	}
 	p.session.server.batch.add(p)
 }

@@ -97,41 +97,16 @@ func (p *peer) forward(x *remoting.Exchange) {
 		}
 		return
 	}
-	var kept waitingRequest
-	if p.repeats(x) {
-		kept, _ = keep(x) // Without memory, the client gets the refusal.
-	}
+	again := p.keepForRepeat(x)
 	p.relay.Queue(req, relayTimeout, func(resp *remoting.Command, err error) {
-		answered := err == nil && resp.Code != protocol.GoAway
-		if !answered && kept.Exchange != nil && notExecuted(err) && time.Since(kept.Arrived) < electionWait {
-			p.invalidate()
-			p.link.repeat(kept)
-			return
-		}
-		if kept.Exchange != nil {
-			kept.memory.Release()
-		}
-		if answered {
+		switch {
+		case again.settle(resp, err):
+		case err == nil && resp.Code != protocol.GoAway:
 			reply.Queue(resp)
-		} else {
+		default:
 			p.fail(reply, err)
 		}
 	})
-}
-
-// repeats reports whether the listener sends a request again if a stopping broker refuses it. RocketMQ's clients do not
-// repeat an ordered send. Goddard's client does, and keeps the order of the sends that it has in progress.
-func (p *peer) repeats(x *remoting.Exchange) bool {
-	switch x.Request.Code {
-	case protocol.SendMessage, protocol.SendMessageV2, protocol.SendBatchMessage:
-		return p.link != nil && !x.Conn.PeerIsGoddard()
-	}
-	return false
-}
-
-// notExecuted reports whether a server has refused or never got a request, because it stops. err is nil after GO_AWAY.
-func notExecuted(err error) bool {
-	return err == nil || (errors.Is(err, remoting.ErrNotSent) && !errors.Is(err, remoting.ErrPeerSlow) && !errors.Is(err, remoting.ErrTooLarge))
 }
 
 // fail answers a request that the server has not answered. err is nil after GO_AWAY, which must not reach the client: it would give up its

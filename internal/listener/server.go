@@ -39,6 +39,8 @@ type Broker interface {
 	Commit()
 	// Disconnect removes a client from its groups.
 	Disconnect(*remoting.Conn)
+	// IsMaster reports whether the broker stores sends itself now. It does not block.
+	IsMaster() bool
 	// Serving ends when the broker begins to stop, or to open again.
 	Serving() context.Context
 }

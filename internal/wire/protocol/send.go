@@ -256,3 +256,8 @@ type PushReplyRequest struct {
 	StoreHost             string `header:"storeHost,required"` // ip:port
 	StoreTimestamp        int64  `header:"storeTimestamp,required"`
 }
+
+// IsPlainSend reports whether a request code is that of a send or a batch, as RocketMQ's producers make them.
+func IsPlainSend(code int32) bool {
+	return code == SendMessage || code == SendMessageV2 || code == SendBatchMessage
+}

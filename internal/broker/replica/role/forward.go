@@ -147,7 +147,11 @@ func (f *forwarder) ask(x *remoting.Exchange, by router.ServedBy, handle router.
 		}
 		var resp *remoting.Command
 		var err error
-		if addr := f.mode.forwardTo(x.Request.IsOneway()); f.Serves(by) {
+		addr := f.mode.forwardTo(x.Request.IsOneway())
+		if listenerRepeats(x) && f.Replaced() {
+			addr = "" // The response might not arrive before this broker closes, and the outcome would be unknown.
+		}
+		if f.Serves(by) {
 			if resp, err = handle(x); err != nil {
 				resp = router.RefusalOf(err)
 			}
@@ -170,13 +174,22 @@ func (f *forwarder) ask(x *remoting.Exchange, by router.ServedBy, handle router.
 		}
 		select {
 		case <-waiting.Done():
-			if f.d.Background.Ending().Err() != nil {
-				return router.RefusalOf(router.StopRefusal(x.Request.Version))
+			switch {
+			case f.d.Background.Ending().Err() == nil:
+				return resp
+			case listenerRepeats(x):
+				return &remoting.Command{Code: protocol.GoAway, Remark: "the broker is no longer the master"}
 			}
-			return resp
+			return router.RefusalOf(router.StopRefusal(x.Request.Version))
 		case <-time.After(f.mode.forwardRetry()):
 		}
 	}
+}
+
+// listenerRepeats reports whether a listener gets the response to a send, and takes GO_AWAY as the sign to try the next master.
+func listenerRepeats(x *remoting.Exchange) bool {
+	o := x.Conn.Origin()
+	return o != nil && (o.Relay != "" || x.Divert != nil) && protocol.IsPlainSend(x.Request.Code) && !x.Request.IsOneway()
 }
 
 // nameMember adds the client id of a classic consumer to req, which is the copy of x for the master, if x is a pop or a
