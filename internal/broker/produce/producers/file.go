@@ -4,7 +4,6 @@
 package producers
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -12,6 +11,7 @@ import (
 	"strconv"
 
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
 )
 
 // pageEntries is the number of entries in a page for a slave. An entry takes at most about 1 KiB.
@@ -22,17 +22,14 @@ type page struct {
 	Producers []*entry `json:"producers"`
 }
 
-func encode(entries []*entry) []byte {
-	content, _ := json.Marshal(page{entries}) // These types always have an encoding.
-	return content
-}
+func encode(entries []*entry) []byte { return javajson.Marshal(page{entries}, javajson.Standard) }
 
 func decode(content []byte) ([]*entry, error) {
 	var p page
-	if err := json.Unmarshal(content, &p); err != nil {
+	if err := javajson.Unmarshal(content, &p); err != nil {
 		return nil, fmt.Errorf("decode the idempotent producers: %w", err)
 	}
-	if p.Producers == nil || slices.ContainsFunc(p.Producers, func(e *entry) bool { return e == nil || len(e.Runs) == 0 }) {
+	if slices.ContainsFunc(p.Producers, func(e *entry) bool { return e == nil || len(e.Runs) == 0 }) {
 		return nil, errors.New("the list of idempotent producers is incomplete")
 	}
 	return p.Producers, nil
@@ -122,8 +119,8 @@ func (t *Table) Restore(pages [][]byte) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, e := range entries {
-		if own := t.entries[e.key]; own == nil || byAge(own, e) <= 0 {
-			t.entries[e.key] = e
+		if own := t.entries[e.key()]; own == nil || byAge(own, e) <= 0 {
+			t.entries[e.key()] = e
 			t.recent, t.changed = nil, true
 		}
 	}

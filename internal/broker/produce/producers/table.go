@@ -73,17 +73,19 @@ type Table struct {
 }
 
 type key struct {
-	Topic    string `json:"topic"`
-	QueueID  int32  `json:"queueId"`
-	Producer int64  `json:"producer"`
+	topic    string
+	queueID  int32
+	producer int64
 }
 
 // entry is what a queue has stored of one producer.
 type entry struct {
-	key
-	Epoch  int16 `json:"epoch"`
-	Stored int64 `json:"stored"` // is the store time of the newest message, in Unix milliseconds
-	Runs   []run `json:"runs"`   // has the newest run last, and is never empty
+	Topic    string `json:"topic"`
+	QueueID  int32  `json:"queueId"`
+	Producer int64  `json:"producer"`
+	Epoch    int16  `json:"epoch"`
+	Stored   int64  `json:"stored"` // is the store time of the newest message, in Unix milliseconds
+	Runs     []run  `json:"runs"`   // has the newest run last, and is never empty
 }
 
 // run is a series of messages whose numbers and queue offsets both follow each other.
@@ -95,6 +97,8 @@ type run struct {
 }
 
 func (r *run) next() int32 { return sequence.Add(r.Number, r.Count) }
+
+func (e *entry) key() key { return key{e.Topic, e.QueueID, e.Producer} }
 
 func (e *entry) newest() *run { return &e.Runs[len(e.Runs)-1] }
 
@@ -154,11 +158,18 @@ func runOf(id sequence.ID, r *message.Record) run {
 // beginLocked adds the first message of a producer in a queue.
 func (t *Table) beginLocked(k key, id sequence.ID, r *message.Record) {
 	// The broker's copies of a message, such as retries and dead letters, keep its flag.
-	isCopy := strings.HasPrefix(k.Topic, "%") || protocol.IsSystemTopic(k.Topic)
+	isCopy := strings.HasPrefix(k.topic, "%") || protocol.IsSystemTopic(k.topic)
 	if t.entries == nil || isCopy {
 		return
 	}
-	t.entries[k] = &entry{key: k, Epoch: id.Epoch, Stored: r.StoreTimestamp, Runs: []run{runOf(id, r)}}
+	t.entries[k] = &entry{
+		Topic:    k.topic,
+		QueueID:  k.queueID,
+		Producer: k.producer,
+		Epoch:    id.Epoch,
+		Stored:   r.StoreTimestamp,
+		Runs:     []run{runOf(id, r)},
+	}
 	t.changed = true
 	t.limitLocked()
 }
