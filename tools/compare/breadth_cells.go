@@ -44,7 +44,7 @@ var setups = []setup{
 		},
 		cells: []cell{
 			{name: "produce-file", load: shell(lineCount, `"$G" produce out -q --file lines`)},
-			{name: "produce-pipe", reference: "produce-file", load: shell(20_000, `cat part | "$G" produce out -q`)},
+			{name: "produce-pipe", reference: "produce-file", load: shell(lineCount, `cat lines | "$G" produce out -q`)},
 			{name: "import", reference: "produce-file", load: shell(20_000, `"$G" topic import out export.jsonl`)},
 			{name: "resend", reference: "produce-file", load: shell(deadLetters, `"$G" dlq resend dead --all --again --to-group >resent`)},
 		},
@@ -61,6 +61,7 @@ var setups = []setup{
 		},
 	},
 	{
+		flags:   []string{"--set", "enableLmq=true", "--set", "enableMultiDispatch=true"},
 		prepare: []step{shell(0, `"$G" topic create plain && grpcload send -addr $GRPC -topic plain -depth 16 -n 40000 -secs 60`)},
 		cells: []cell{
 			{name: "grpc-receive", before: newGroup, load: shell(0, `grpcload receive -addr $GRPC -topic plain -group $NEW -n 20000`)},

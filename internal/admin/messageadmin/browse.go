@@ -89,14 +89,18 @@ func pages(ctx context.Context, a *admin.Conn, s topicadmin.QueueSpan, memory Me
 	}
 }
 
-// readAtATime is the number of messages of one pull.
-const readAtATime = 32
+// A pull asks for readAtATime messages. Once a reader has shown that it does not stop early, that number grows to mostAtATime.
+const readAtATime, mostAtATime = 32, 256
 
 func pull(ctx context.Context, a *admin.Conn, s *topicadmin.QueueSpan, at int64) (msgs []*Stored, next int64, err error) {
+	large := int32(min(at-s.First, s.End-at, mostAtATime))
+	if large <= readAtATime {
+		large = 0
+	}
 	resp, err := callWithinQuota(ctx, a, s.Broker.Addr, &remoting.Command{Code: protocol.PullMessage, Header: &protocol.PullRequest{
 		Group: []byte(protocol.GroupTools), Topic: []byte(s.Topic), QueueID: s.QueueID, QueueOffset: at,
 		MaxMessages: readAtATime, SysFlag: protocol.PullSubscription, Subscription: []byte("*"), RequestSource: -1,
-		BrokerName: []byte(s.Broker.Name),
+		BrokerName: []byte(s.Broker.Name), LargeMessages: large,
 	}})
 	if err != nil {
 		return nil, 0, err
