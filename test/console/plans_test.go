@@ -199,7 +199,7 @@ func TestDoubleClickConfirmsNoPlan(t *testing.T) {
 	b.dialog("[data-open=settings]", "")
 	b.set("queues", "2")
 	b.press("dialog[open] [type=submit]", "")
-	b.plans("its keys go to other queues")
+	b.plans("keeps its order")
 	b.until(`!document.querySelector("dialog[open] [type=submit]").dispatchEvent(new MouseEvent("click", { bubbles: true, cancelable: true, detail: 2 }))`)
 	b.save()
 	b.until(`document.querySelectorAll("#queues tbody tr").length === 2`)
