@@ -225,7 +225,7 @@ func (g *Guard) useAt(ctx context.Context, name string, places map[string]*proto
 		return use
 	}
 	others := slices.DeleteFunc(slices.Sorted(maps.Keys(places)), func(group string) bool { return group == g.d.Broker })
-	answers, errs := g.d.Peers.askAll(ctx, others, &protocol.ProposedChange{UseOf: name})
+	answers, errs := g.d.Peers.ofTopic(name).askAll(ctx, others, &protocol.ProposedChange{UseOf: name})
 	for i, group := range others {
 		if errs[i] != nil {
 			return fmt.Sprintf("%s cannot tell whether it is in use (%v)", group, errs[i])

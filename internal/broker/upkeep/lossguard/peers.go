@@ -145,6 +145,21 @@ func (p Peers) addRouted(ctx context.Context, name, own string, places map[strin
 	return err
 }
 
+// ofTopic returns Peers that also know the masters in the route of a topic, which may belong to another cluster.
+func (p Peers) ofTopic(name string) Peers {
+	wider := p
+	wider.Masters = func(ctx context.Context) (map[string]string, error) {
+		masters, err := p.Masters(ctx)
+		if data, _ := p.Route(ctx, name); data != nil && err == nil { // Without a route, those of this cluster remain.
+			for _, b := range data.BrokerDatas {
+				masters[b.BrokerName] = b.Master()
+			}
+		}
+		return masters, err
+	}
+	return wider
+}
+
 func (p Peers) topicAt(ctx context.Context, addr, name string) (*protocol.TopicConfig, error) {
 	if addr == "" {
 		return nil, errNoMaster
