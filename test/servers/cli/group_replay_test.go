@@ -9,7 +9,9 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
@@ -181,4 +183,36 @@ func TestBadInputOfReplays(t *testing.T) {
 			t.Errorf("goddard %s: %+v, want a failure with %q", line, got, want)
 		}
 	}
+}
+
+func TestReplayNeedsTheRightToConsumeAndIsAudited(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t, "--auth", "--console=false")
+	g.do("topic create orders -q 1")
+	g.do("group create billing")
+	g.do("produce orders first")
+	shop := g.keys("acl grant shop --consume orders --group billing")
+	c, err := client.NewSimpleConsumer("billing", "orders", client.NameServers(g.says["name server"]),
+		client.SignWith(client.Credentials(shop)), client.StartAt(client.Beginning()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = c.Close() }()
+	receive := func(what string) {
+		testrun.Eventually(t, what+" arrives", func() bool {
+			batch, _ := c.Receive(t.Context(), 1, time.Minute)
+			return len(batch) == 1 && string(batch[0].Body) == "first" && c.Ack(t.Context(), batch[0]) == nil
+		})
+	}
+	receive("the message")
+
+	const replay = "group replay billing --from 1h"
+	viewer := g.keys("user create viewer --role viewer")
+	g.expect(viewer, replay+" --dry-run", true, "consumes again: 1")
+	g.expect(viewer, replay, false, "Sub on the group")
+	g.do("acl grant shop --resource Cluster:* --action Get")
+	g.do("acl grant shop --resource Group:* --action List")
+	g.expect(shop, replay, true, "1 message replayed")
+	receive("the copy")
+	g.expect(g.admin, "audit --user shop", true, "replay group")
 }
