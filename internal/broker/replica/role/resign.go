@@ -38,7 +38,10 @@ const announceWait = 100 * time.Millisecond
 // still be elected, and its end would then count as a failure.
 func (f *failover) leave() {
 	f.awaitSuccessor()
-	f.setLeaving(true)
+	// A replaced master is closing already, and the new one may wait for it. So it must not begin to forward sends.
+	if !f.replaced() {
+		f.setLeaving(true)
+	}
 	f.stopPlanned.Store(true)
 	background.Notify(f.ask)
 	end := time.Now().Add(announceWait)
