@@ -35,6 +35,9 @@ func (er *entryReader) entries(topic string, queueID int32, from int64, count in
 	}
 	count = int(min(int64(count), end-from))
 	layout, number := q.Layout(), q.UnitNumber(from)
+	if u, ok := q.Remembered(number); ok && count == 1 && layout == consumequeue.Simple {
+		return []QueueEntry{er.resolveTags(q, u)}
+	}
 	var entries []QueueEntry
 	var block []byte
 	for len(entries) < count {

@@ -100,9 +100,9 @@ var setups = []setup{
 	{
 		prepare: []step{shell(0, fmt.Sprint(`rmqload fill -addr $BROKER -topic t -queues 4 -n `, 4*manyTopics)), leaveUnread},
 		cells: []cell{
-			{name: "scrape", load: scrape}, // The unit is a scrape.
 			// The unit is a second. A master looks for backlogs without consumers only after its first minute.
 			{name: "idle", before: awaitAge(70 * time.Second), load: shell(idleSeconds, fmt.Sprint("sleep ", idleSeconds))},
+			{name: "scrape", load: scrape}, // The unit is a scrape.
 		},
 	},
 }

@@ -91,21 +91,34 @@ type rememberedUnits struct {
 	units   [2]Unit
 }
 
-// rememberedUnit is like unit, but uses and updates q.remembered. It remembers only what the block cache could hold.
-func (q *Queue) rememberedUnit(n int64) (Unit, error) {
-	known := rememberedUnits{version: q.set.cache.version.Load(), numbers: [2]int64{-1, -1}}
-	if last := q.remembered.Load(); last != nil && last.version == known.version {
-		known = *last
+// Remembered returns unit n if Unit has read and verified it before, and the queue still has it in memory.
+func (q *Queue) Remembered(n int64) (Unit, bool) {
+	if known := q.remembered.Load(); known != nil && known.version == q.set.cache.version.Load() {
+		if i := slices.Index(known.numbers[:], n); i >= 0 && q.inFiles(n) {
+			return known.units[i], true
+		}
 	}
-	if i := slices.Index(known.numbers[:], n); i >= 0 && q.inFiles(n) {
-		return known.units[i], nil
+	return Unit{}, false
+}
+
+// unitToRemember is like unit, but uses and updates q.remembered. It remembers only what the block cache could hold.
+func (q *Queue) unitToRemember(n int64) (Unit, error) {
+	if u, ok := q.Remembered(n); ok {
+		return u, nil
 	}
+	version := q.set.cache.version.Load()
 	verified := !q.Packed() && q.inFiles(n) && q.Protected(n)
 	u, err := q.unit(n)
-	if err == nil && verified {
-		q.remembered.Store(&rememberedUnits{known.version, [2]int64{n, known.numbers[0]}, [2]Unit{u, known.units[0]}})
+	if err != nil || !verified {
+		return u, err
 	}
-	return u, err
+	next := &rememberedUnits{version, [2]int64{n, -1}, [2]Unit{u}}
+	if last := q.remembered.Load(); last != nil && last.version == version {
+		next.numbers[1] = last.numbers[0]
+		next.units[1] = last.units[0]
+	}
+	q.remembered.Store(next)
+	return u, nil
 }
 
 // inFiles reports whether unit n is saved, and has not expired.

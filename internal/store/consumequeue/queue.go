@@ -440,7 +440,7 @@ var ErrNoUnit = errors.New("no unit of this number")
 
 // Unit returns the unit of the message with a queue offset.
 func (q *Queue) Unit(offset int64) (Unit, error) {
-	u, err := q.rememberedUnit(q.UnitNumber(offset))
+	u, err := q.unitToRemember(q.UnitNumber(offset))
 	if err == nil && u.Count > 0 && offset < u.Base {
 		return Unit{}, ErrNoUnit
 	}
