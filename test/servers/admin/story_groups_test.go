@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -112,6 +113,37 @@ func testPullConsumerFails(t *testing.T, unknown []int32) {
 	if unknown == nil {
 		r.expect("k", dead+" resent resent passed passed", "Copy broker-a:0@1: Consumed by group billing")
 	}
+}
+
+// The retry stays readable behind that of a newer message, and pops pass over it.
+func TestRetryOfAPurgedMessageIsNoSuccess(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r := startStoryRig(t, nil)
+		r.group("billing", nil)
+		r.commit("billing", 0)
+		r.send(order("k"))
+		planned, err := topicadmin.PlanPurge(t.Context(), r.conn, admin.Target{}, "orders", nil)
+		r.must(err)
+		r.send(order("kept"))
+		slow := protocol.PopHeader{ConsumerGroup: "billing", Topic: "orders", QueueID: protocol.AnyQueue, MaxMessages: 1, InvisibleTime: 20_000}
+		r.call(protocol.PopMessage, &slow, nil)
+		r.pop("billing", "a", "*")
+		time.Sleep(time.Minute)
+		_, err = topicadmin.Purge(t.Context(), r.conn, "orders", planned)
+		r.must(err)
+		for range 4 {
+			r.pop("billing", "a", "*")
+		}
+		var text string
+		for _, story := range r.find(messagestory.Query{Key: "k"}).Stories {
+			for _, step := range story.Steps {
+				text += step.Text.String() + "\n"
+			}
+		}
+		if strings.Contains(text, "Consumed") || !strings.Contains(text, "cannot tell whether it succeeded") {
+			t.Errorf("the story is\n%s", text)
+		}
+	})
 }
 
 func TestDeletedDeadLetterIsNoSuccess(t *testing.T) {

@@ -51,10 +51,11 @@ func (v *View) ReadersOf(c *protocol.MessageCopy, r *message.Record) (list []pro
 			list = append(list, reader)
 		}
 	}
+	purged := v.Pop.RetriesPurged(c.Origin, r) // Pops pass over such a retry.
 	for i := range list {
 		reader := &list[i]
 		finished := reader.Status == protocol.StatusPassed || reader.Status == protocol.StatusAcknowledged
-		if finished && r.PhysicalOffset < v.copiesKeptFrom(reader.Group, c.Origin) {
+		if finished && (purged || r.PhysicalOffset < v.copiesKeptFrom(reader.Group, c.Origin)) {
 			reader.Status = protocol.StatusPassed
 			reader.MayHaveFailed = true
 		}
