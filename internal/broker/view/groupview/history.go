@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/retry"
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -20,8 +21,9 @@ import (
 func (v *View) GroupHistory(h *protocol.HistoryHeader) (*protocol.GroupHistory, error) {
 	g := v.Groups.Get(h.Group)
 	members := v.Members.Consumers(h.Group)
+	hasOnlyBroadcast := v.Offsets.HasGroup(offset.BroadcastGroup(h.Group)) && !v.Offsets.HasGroup(h.Group)
 	switch {
-	case g.DeliversToAll(), members != nil && members.Model == protocol.Broadcasting:
+	case g.DeliversToAll(), members != nil && members.Model == protocol.Broadcasting, members == nil && hasOnlyBroadcast:
 		return &protocol.GroupHistory{Obstacle: protocol.ObstacleBroadcast}, nil
 	case g != nil && g.LiteParent() != "":
 		return &protocol.GroupHistory{Obstacle: protocol.ObstacleLite}, nil
