@@ -86,6 +86,8 @@ func TestChangesThatMoveKeysAreRefused(t *testing.T) {
 			{0, "topic expand prices -q 4", exitFailed, "it is compacted"},
 			{0, "produce wide created --queue broker-b:0", exitOK, ""},
 			{0, "topic expand wide -q 4 -b broker-a", exitFailed, "several broker groups"},
+			{0, "topic update wide --perm r -b broker-b", exitOK, "can overtake"},
+			{0, "topic update wide --perm rw -b broker-b", exitOK, "can overtake"},
 			{0, "produce orders created paid --queue broker-a:1", exitOK, ""},
 			{0, "consume orders --group tracking --from beginning --max 1", exitOK, ""},
 			{time.Minute, "topic expand orders -q 3", exitFailed, "3 is no larger multiple of its 2 queues, such as 4"},
