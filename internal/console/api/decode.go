@@ -31,13 +31,21 @@ import (
 // Decode returns the parameters of a request. Times without a zone are in the zone of now.
 func (o *Operation) Decode(w http.ResponseWriter, r *http.Request, now time.Time) (any, error) {
 	in := reflect.New(o.In)
-	values, err := o.read(w, r, in.Interface())
+	values, err := o.read(w, r, in.Interface(), now)
 	if err != nil {
 		return nil, err
 	}
+	if err := o.complete(in.Elem(), r, values, now); err != nil {
+		return nil, err
+	}
+	return in.Interface(), nil
+}
+
+// complete stores the parameters that are texts in the struct in, and checks all. r is needed only for wildcards in the path.
+func (o *Operation) complete(in reflect.Value, r *http.Request, values url.Values, now time.Time) (err error) {
 	times := map[string]time.Time{}
 	for _, f := range o.Parameters() {
-		name, field := f.Name, in.Elem().FieldByIndex(f.Index)
+		name, field := f.Name, in.FieldByIndex(f.Index)
 		texts := values[name]
 		if strings.Contains(o.Path, f.wildcard) {
 			texts = []string{r.PathValue(name)}
@@ -50,30 +58,30 @@ func (o *Operation) Decode(w http.ResponseWriter, r *http.Request, now time.Time
 			}
 			if strings.HasSuffix(name, "Seconds") {
 				if texts[0], err = textvalue.WithoutUnit(texts[0], time.Second); err != nil {
-					return nil, apierror.Invalid("%s: %v", name, err)
+					return apierror.Invalid("%s: %v", name, err)
 				}
 			}
 			if err := set(field, texts, parseTime); err != nil {
-				return nil, apierror.Invalid("%s: %v", name, err)
+				return apierror.Invalid("%s: %v", name, err)
 			}
 		}
 		if f.needed && field.IsZero() {
-			return nil, apierror.Invalid("%s is missing", name)
+			return apierror.Invalid("%s is missing", name)
 		}
 		if f.selects && field.Len() == 0 && (!field.IsNil() || len(texts) > 0) {
-			return nil, apierror.Invalid("%s is empty: name at least one, or omit it to select all", name)
+			return apierror.Invalid("%s is empty: name at least one, or omit it to select all", name)
 		}
 		if allowed := f.enum; allowed != "" && !field.IsZero() && !slices.Contains(strings.Split(allowed, "|"), field.String()) {
-			return nil, apierror.Invalid("%s=%s: want one of %s", name, field.String(), strings.ReplaceAll(allowed, "|", ", "))
+			return apierror.Invalid("%s=%s: want one of %s", name, field.String(), strings.ReplaceAll(allowed, "|", ", "))
 		}
 		if t, ok := reflect.TypeAssert[time.Time](field); ok {
 			times[name] = t
 		}
 	}
 	if err := textvalue.CheckRange(times["since"], times["until"]); err != nil {
-		return nil, apierror.Invalid("%s: %v", "since, until", err)
+		return apierror.Invalid("%s: %v", "since, until", err)
 	}
-	return in.Interface(), nil
+	return nil
 }
 
 // QueryNames returns the names of the parameters in a struct, and of those that every operation accepts.
@@ -86,7 +94,7 @@ func QueryNames(t reflect.Type) []string {
 }
 
 // read returns the parameters of a request that are texts: its query, its form, or the times in its JSON. The rest of JSON is stored in in.
-func (o *Operation) read(w http.ResponseWriter, r *http.Request, in any) (url.Values, error) {
+func (o *Operation) read(w http.ResponseWriter, r *http.Request, in any, now time.Time) (url.Values, error) {
 	query, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
 		return nil, apierror.Invalid("%s: %v", "URL", fmt.Errorf("%w: write %% as %%25, and ; as %%3B", err))
@@ -112,7 +120,7 @@ func (o *Operation) read(w http.ResponseWriter, r *http.Request, in any) (url.Va
 	case len(body) == 0:
 		return query, o.checkQuery(query, false)
 	}
-	times, err := o.readJSON(body, in)
+	times, err := o.readJSON(body, in, now)
 	if err != nil {
 		return nil, apierror.Invalid("the body is not the expected JSON: %v", err)
 	}
@@ -143,7 +151,7 @@ var commonNames = []string{"cluster", "namespace"}
 var wholeNumber = regexp.MustCompile(`^(-?\d+)\.0+$`)
 
 // readJSON stores a JSON object in in, except its times. It returns those as texts, so that they can have the same forms as in a query.
-func (o *Operation) readJSON(body []byte, in any) (url.Values, error) {
+func (o *Operation) readJSON(body []byte, in any, now time.Time) (url.Values, error) {
 	if !utf8.Valid(body) { // package json would replace the characters
 		return nil, errors.New("it is not UTF-8: convert it, or send the bytes of a message in bodyBase64")
 	}
@@ -170,6 +178,9 @@ func (o *Operation) readJSON(body []byte, in any) (url.Values, error) {
 				}
 				times.Set(f.Name, text)
 				members[name], changed = json.RawMessage("null"), true
+			case hasItems(f.Type) && readItems(value, reflect.ValueOf(in).Elem().FieldByIndex(f.Index), now):
+				delete(members, name)
+				changed = true
 			case wholeNumber.Match(value):
 				members[name], changed = wholeNumber.ReplaceAll(value, []byte("$1")), true
 			}

@@ -29,6 +29,10 @@ func TestBatchHasAResultForEachMessage(t *testing.T) {
 		{"body": "later", "delaySeconds": 3600},
 		{"body": large},
 		{"body": "d", "keys": "k"},
+		{"body": "later", "deliverAt": "10m"},
+		{"body": "no time", "deliverAt": "soon"},
+		{"body": "a wrong type", "keys": []string{"k"}},
+		{"body": "an unknown field", "tags": "t"},
 	}
 	var sent messageops.SentBatch
 	r.must("POST", "/topics/orders/messages/batch", map[string]any{"messages": messages}, &sent)
@@ -37,7 +41,7 @@ func TestBatchHasAResultForEachMessage(t *testing.T) {
 		_, offset, _ := strings.Cut(result.Place, "@")
 		got = append(got, fmt.Sprint(result.Status, "@", offset))
 	}
-	if want := "[200@0 400@ 200@1 400@ 200@2 200@ 200@3 200@4]"; fmt.Sprint(got) != want || sent.Failed != 2 || sent.Results[5].Handle == "" {
+	if want := "[200@0 400@ 200@1 400@ 200@2 200@ 200@3 200@4 200@ 400@ 400@ 400@]"; fmt.Sprint(got) != want || sent.Failed != 5 || sent.Results[5].Handle == "" {
 		t.Fatalf("results %v, want %s: %+v", got, want, sent)
 	}
 	var received groupops.Received

@@ -4,6 +4,7 @@
 package messageops
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -27,7 +28,13 @@ const (
 
 type batchInput struct {
 	api.TopicName
-	Messages []NewMessage `json:"messages" need:"true" most:"1000" secret:"true" doc:"1 to 1,000 messages, each with the fields of a single send; deliverAt must have the form of RFC 3339"`
+	Messages []BatchMessage `json:"messages" need:"true" most:"1000" secret:"true" doc:"1 to 1,000 messages, each with the fields of a single send"`
+}
+
+// BatchMessage is a message of SendBatch.
+type BatchMessage struct {
+	NewMessage
+	api.Item
 }
 
 // SentBatch is the result of SendBatch.
@@ -67,6 +74,7 @@ func SendBatch(ctx context.Context, c *api.Call, in *batchInput) (*SentBatch, er
 	plain := isPlainTopic(ctx, c, in.Topic)
 	for i := 0; i < len(in.Messages) && b.stopped == nil; i++ {
 		m, err := in.Messages[i].message(in.Topic)
+		err = cmp.Or(in.Messages[i].Invalid, err)
 		invalid := err != nil
 		if !invalid {
 			err = c.CountSend(m)
