@@ -6,6 +6,7 @@ package replay
 import (
 	"cmp"
 	"regexp"
+	"slices"
 	"strconv"
 
 	"github.com/goddard-mq/goddard/internal/admin"
@@ -56,6 +57,13 @@ func ParseCursor(text string) (Cursor, error) {
 	queue, _ := strconv.ParseInt(parts[3], 10, 32) // The syntax allows no more digits than fit.
 	offset, _ := strconv.ParseInt(parts[4], 10, 64)
 	return Cursor{parts[1], topicadmin.Place{Broker: parts[2], QueueID: int32(queue), Offset: offset}}, nil
+}
+
+// isIn reports whether the cursor is the zero value, or lies in one of some queues.
+func (c Cursor) isIn(queues []queue) bool {
+	return c == Cursor{} || slices.ContainsFunc(queues, func(q queue) bool {
+		return q.Topic == c.Topic && q.broker.Name == c.Broker && q.QueueID == c.QueueID
+	})
 }
 
 // cut removes the messages before the cursor from a span.

@@ -62,6 +62,9 @@ func (r *Replay) Describe(ctx context.Context, p *change.Plan) error {
 	if refusal := r.refusal(queues); refusal != nil {
 		return refusal
 	}
+	if !r.Next.isIn(queues) {
+		return admin.Invalid("cannot continue at %s, because group %s has not read that queue", r.Next, r.Group)
+	}
 	r.Spans = nil
 	r.Filtered = false
 	for _, q := range queues {
@@ -133,7 +136,7 @@ func (r *Replay) describeCounts(p *change.Plan) {
 	}
 	item.Topic = ""
 	item.Count = retries
-	item.Text = safety.Say("retries that group %s consumes again: %d", r.Group, retries)
+	item.Text = safety.Say("retries and earlier copies that group %s consumes again: %d", r.Group, retries)
 	p.Cause(item)
 }
 

@@ -172,6 +172,7 @@ func TestBadInputOfReplays(t *testing.T) {
 		"group replay G --from +1h":               "in the future",
 		"group replay G --from 1h --until 2h":     "is after",
 		replayAll + " --rate -1":                  "must be above 0",
+		replayAll + " --continue T/broker-x:0@1":  "has not read that queue",
 		replayAll + " --continue 7":               "no place to continue at",
 		replayAll + " --topic nothing":            "nothing",
 		"group replay nobody --from 1h":           "nobody",
