@@ -209,7 +209,7 @@ func (c *Checker) reordered(ctx context.Context, before, after Configs) Warnings
 			if verdict := c.judgeOrder(ctx, after); verdict.Refusal != "" {
 				return Warnings{{Refused, Say("the change could put messages out of order: %s", verdict.Refusal)}}
 			} else if len(verdict.Grows) > 0 {
-				return Warnings{{Growth, Say("topic %s keeps its order: the new queues take messages after producers have learned of them", cfg.TopicName)}}
+				return Warnings{{Growth, Say("topic %s keeps its order for orderly groups: the new queues take messages after producers have learned of them", cfg.TopicName)}}
 			}
 			text = Say("topic %s is ordered, and with other queues for writing, its keys go to other queues", cfg.TopicName)
 		case attr.KeysReadInOrder:

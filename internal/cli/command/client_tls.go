@@ -106,7 +106,8 @@ func (c *Connection) tlsRemedy(err error) string {
 		return "the certificate of the server has no alternative names, so no name can match: sign it again with 'openssl x509 -req ... -extfile FILE', " +
 			"where FILE has the line subjectAltName=DNS:HOST,IP:ADDRESS. Until then, " + TLSInsecureVariable + "=true encrypts without verifying the server"
 	case unknownAuthority:
-		return "set " + TLSCAVariable + " to the file of the authority that has signed the certificate of the server" + orContext
+		return "set " + TLSCAVariable + " to the file of the authority that has signed the certificate of the server" + orContext +
+			". After a replacement of the cluster's CA, repeat 'goddard context login'"
 	case wrongName:
 		return "set " + TLSServerNameVariable + " to one of the alternative names in the certificate of the server" + orContext
 	case serverCertExpired:
@@ -122,7 +123,7 @@ func (c *Connection) tlsRemedy(err error) string {
 	case c.TLS == nil:
 		return "if the server requires TLS, set " + TLSCAVariable + " or " + TLSVariable + "=true" + orContext
 	case c.TLS.GetClientCertificate == nil:
-		return "if the server requires a client certificate, set " + TLSCertVariable + " and " + TLSKeyVariable + orContext
+		return "unless the server has just stopped, it may require a client certificate: set " + TLSCertVariable + " and " + TLSKeyVariable + orContext
 	}
 	return "if the server has refused the client certificate, its log has the reason"
 }

@@ -62,9 +62,9 @@ func newTopicExpand() *cobra.Command {
 			"have the topic get it.\n\n" +
 			"Every consumer group gets an offset in the new queues before producers can write to them, so no\n" +
 			"group misses a message.\n\n" +
-			"An ordered topic on one broker group keeps its order if --queues is a multiple of its queues. The\n" +
-			"command returns at once, and the new queues take messages after --settle. Other changes of an\n" +
-			"ordered topic are refused, unless it is idle and consumed.\n\n" +
+			"An ordered topic on one broker group keeps its order for orderly groups if --queues is a multiple\n" +
+			"of its queues. The new queues take messages after --settle. The command waits only for an earlier\n" +
+			"growth. Other changes of an ordered topic are refused, unless it is idle and consumed.\n\n" +
 			"An ordered topic, and one with a deduplication window, stays on its broker groups if --queues is\n" +
 			"given without --broker.",
 		Example: "  goddard topic expand orders --queues 16\n" +
