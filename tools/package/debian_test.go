@@ -70,7 +70,7 @@ func checkManualPage(t *testing.T, page string) {
 		`.TH GODDARD 1 "2026-01-31" "Goddard 2f01b67"`,
 		`.B "\-\-data directory"`,
 		`(default \(dqgoddard\-data\(dq)`,
-		`  goddard server \-c broker.conf \-\-set flushDiskType=ASYNC_FLUSH`,
+		`  goddard server \-c broker.conf \-\-set flushDiskType=ASYNC_FLUSH \-\-auth=off`,
 	}
 	commands := commandHeading.FindAllStringSubmatch(string(reference), -1)
 	if len(commands) < 100 {
