@@ -25,7 +25,8 @@ var reasons = map[protocol.Obstacle]string{
 	protocol.ObstacleLite:      "it reads lite topics, which have neither retries nor a history",
 	protocol.ObstacleOrderly:   "it consumes in order, and copies would break the order",
 	protocol.ObstacleNoRetries: "it reads no retry topic, like Kafka's clients and lite pull consumers",
-	protocol.ObstacleNoMembers: "no member is connected, and only members tell the brokers the group's filter: start the corrected release first",
+	protocol.ObstacleNoMembers: "no member is connected, and only members tell the brokers its filter, and whether it reads a retry " +
+		"topic. Start the corrected release first, unless it uses Kafka's clients or lite pull consumers",
 }
 
 func (e *Refusal) Error() string {
