@@ -1,0 +1,254 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+//go:build testall
+
+package cli_test
+
+// A growth of an ordered topic together with other features. In all tests, queue 3 is the child of queue 1.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+const doubleOrders = "topic expand orders -q 4"
+
+// startOrdered returns a server with the ordered topic orders, which has two queues.
+func startOrdered(t *testing.T, topicFlags string) *soloServer {
+	s := startSolo(t)
+	s.do("topic create orders -q 2 --order " + topicFlags)
+	return s
+}
+
+func (s *soloServer) settle() {
+	s.t.Helper()
+	time.Sleep(protocol.DefaultSettle + 5*time.Second)
+	s.says("topic describe orders", exitOK, "has grown from 2 to 4 queues")
+}
+
+// stored returns the bodies in a queue of orders.
+func (s *soloServer) stored(queue int) []string {
+	s.t.Helper()
+	return strings.Fields(s.do(fmt.Sprint("consume orders -o body --queue ", queue)))
+}
+
+func (s *soloServer) wantStored(inParent, inChild string) {
+	s.t.Helper()
+	if parent, child := strings.Join(s.stored(1), " "), strings.Join(s.stored(3), " "); parent != inParent || child != inChild {
+		s.t.Fatalf("the parent has %q and its child %q, want %q and %q", parent, child, inParent, inChild)
+	}
+}
+
+// childProducer returns a producer that sends everything to queue 3.
+func (s *soloServer) childProducer() *client.Producer {
+	p, err := client.NewProducer(s.options(), client.ProducerGroup("shop"),
+		client.SelectQueue(func(_ *client.Message, queues []client.Queue) client.Queue { return queues[3] }),
+		client.CheckTransaction(func(context.Context, *client.Received) (bool, error) { return false, client.ErrUndecided }))
+	s.must(err)
+	s.t.Cleanup(func() { _ = p.Close() })
+	return p
+}
+
+func TestGrowthPlacesTransactionsAndTimersWhenTheyEnterTheQueue(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s := startOrdered(t, "")
+		s.do(doubleOrders)
+		p := s.childProducer()
+		commit := func(body string, takes time.Duration) {
+			_, err := p.SendInTransaction(t.Context(), &client.Message{Topic: "orders", Body: []byte(body)}, func(context.Context) error {
+				time.Sleep(takes)
+				return nil
+			})
+			s.must(err)
+		}
+		commit("quick", 0)
+		s.do("produce orders level --queue 3 --delay-level 2")
+		s.do("produce orders soon --queue 3 --delay 10s")
+		s.do("produce orders late --queue 3 --delay 80s")
+		commit("slow", 70*time.Second)
+		time.Sleep(15 * time.Second)
+		s.wantStored("quick level soon", "slow late")
+	})
+}
+
+func TestGrowthLetsEachMemberWaitByItself(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s := startOrdered(t, "")
+		s.do("group create caches --attribute deliver.to=all")
+		fast := s.popper("caches", client.FIFO(), client.Instance("fast"), client.ClientIP("10.7.2.1")).gets("")
+		slow := s.popper("caches", client.FIFO(), client.Instance("slow"), client.ClientIP("10.7.2.2")).gets("")
+		s.do("produce orders created --queue 1")
+		s.do(doubleOrders)
+		s.settle()
+		s.do("produce orders paid --queue 3")
+		slow.gets("created")
+		fast.gets("created").acks().gets("paid").acks()
+		slow.gets("").acks().gets("paid")
+	})
+}
+
+func TestGrowthLetsALaneAndItsBaseWaitForTheirOwnMessages(t *testing.T) {
+	t.Parallel()
+	for _, first := range []string{"base", "lane"} {
+		virtual.Run(t, "first the "+first, func(t *testing.T) {
+			s := startOrdered(t, "")
+			s.do("group create base --orderly")
+			sides := map[string]*popper{"base": s.popper("base", client.FIFO()).gets("")}
+			s.do("group create lane --lane-of base --lane-filter KEYS='lane' --lane-fallback never")
+			sides["lane"] = s.popper("lane", client.FIFO()).gets("")
+			send := func(event string, queue int) {
+				for _, key := range []string{"base", "lane"} {
+					s.do(fmt.Sprintf("produce orders %s-%s --keys %[1]s --queue %[3]d", key, event, queue))
+				}
+			}
+			send("created", 1)
+			s.do(doubleOrders)
+			s.settle()
+			send("paid", 3)
+			second := map[string]string{"base": "lane", "lane": "base"}[first]
+			sides[second].gets(second + "-created")
+			sides[first].gets(first + "-created").acks().gets(first + "-paid").acks()
+			sides[second].gets("").acks().gets(second + "-paid")
+		})
+	}
+}
+
+func TestGrowthKeepsTheDeduplicationWindow(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s := startOrdered(t, "--dedup-window 10m --dedup-by key")
+		s.do("produce orders created --keys created --queue 1")
+		s.do(doubleOrders)
+		p := s.childProducer()
+		send := func(key string, duplicate bool, queue int, offset int64) {
+			t.Helper()
+			r, err := p.Send(t.Context(), &client.Message{Topic: "orders", Body: []byte(key), Keys: []string{key}})
+			if err != nil || r.Duplicate != duplicate || r.Queue.ID != queue || r.Offset != offset {
+				t.Errorf("%s: %+v and %v, want offset %d of queue %d, as a duplicate: %t", key, r, err, offset, queue, duplicate)
+			}
+		}
+		send("created", true, 1, 0)
+		send("paid", false, 1, 1)
+		send("paid", true, 1, 1)
+		s.settle()
+		send("paid", true, 1, 1)
+		send("shipped", false, 3, 0)
+		s.wantStored("created paid", "shipped")
+	})
+}
+
+// wantGrowthToGoOn checks a server that has taken over a settling topic with the message "created" in queue 1.
+func (s *soloServer) wantGrowthToGoOn() {
+	s.t.Helper()
+	s.do("produce orders paid --queue 3")
+	s.settle()
+	s.do("produce orders shipped --queue 3")
+	s.wantStored("created paid", "shipped")
+	s.popper("tracking", client.FIFO()).gets("created paid").acks().gets("shipped")
+}
+
+func TestBackupOfATopicThatSettles(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s := startOrdered(t, "")
+		s.do(doubleOrders)
+		s.do("produce orders created --queue 3")
+		time.Sleep(protocol.DefaultSettle - 3*time.Second)
+		s.restored(nil).wantGrowthToGoOn()
+	})
+}
+
+func TestBackupOfATopicWhoseNewQueuesHaveMessages(t *testing.T) {
+	t.Parallel()
+	for _, phase := range []protocol.GrowthPhase{protocol.GrowthOpening, protocol.GrowthDone} {
+		virtual.Run(t, string(phase), func(t *testing.T) {
+			s := startOrdered(t, "")
+			s.do(doubleOrders)
+			s.do("produce orders created --queue 3")
+			s.settle()
+			s.do("produce orders paid --queue 3")
+			s = s.restored(func(data string) {
+				if phase == protocol.GrowthOpening { // That phase takes no virtual time, so no backup can fall into it.
+					s.replaceInTopics(data, `"2:0+1"`, `"2:opening"`)
+				}
+			})
+			s.says("topic describe orders", exitOK, "has grown from 2 to 4 queues")
+			s.do("produce orders shipped --queue 3")
+			s.wantStored("created", "paid shipped")
+			s.popper("tracking", client.FIFO()).gets("created").acks().gets("paid shipped")
+		})
+	}
+}
+
+// replaceInTopics replaces a text in the file topics.json below a directory.
+func (s *soloServer) replaceInTopics(data, old, text string) {
+	s.t.Helper()
+	found := false
+	s.must(filepath.WalkDir(data, func(path string, e fs.DirEntry, err error) error {
+		if err != nil || e.Name() != "topics.json" {
+			return err
+		}
+		content, err := os.ReadFile(path)
+		found = found || strings.Contains(string(content), old)
+		return errors.Join(err, os.WriteFile(path, []byte(strings.ReplaceAll(string(content), old, text)), 0o600))
+	}))
+	if !found {
+		s.t.Fatalf("no topics.json has %s", old)
+	}
+}
+
+func TestMirrorIsPromotedWhileATopicSettles(t *testing.T) {
+	t.Parallel()
+	for name, flags := range map[string]string{"planned": "--settle 0", "forced": "--force --yes"} {
+		virtual.Run(t, name, func(t *testing.T) {
+			source := startOrdered(t, "")
+			mirror := source.next(t.TempDir(), "--mirror", source.host())
+			time.Sleep(30 * time.Second)
+			source.do(doubleOrders)
+			source.do("produce orders created --queue 3")
+			time.Sleep(20 * time.Second)
+			if name == "forced" {
+				source.stop()
+			}
+			mirror.do("mirror promote " + flags)
+			time.Sleep(45 * time.Second) // The source would have opened the new queues by now.
+			mirror.wantGrowthToGoOn()
+		})
+	}
+}
+
+func TestResentAndImportedMessagesFollowTheirKeysWhileATopicSettles(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		const keys = 8
+		s := startOrdered(t, "")
+		var lines string
+		for i := range keys {
+			s.do(fmt.Sprintf("produce orders k%d --sharding-key k%[1]d", i))
+			lines += fmt.Sprintf(`{"body":"k%d","shardingKey":"k%[1]d"}`+"\n", i)
+		}
+		before := [][]string{s.stored(0), s.stored(1), nil, nil}
+		s.pullUntil(keys, "billing", client.DeadLetter(errors.New("unknown article")))
+		s.do(doubleOrders)
+		s.do("dlq resend billing --all --to-topic")
+		if out, code := s.try(lines, "topic", "import", "orders", "-n", s.host()); code != exitOK {
+			t.Fatal(out)
+		}
+		for queue, bodies := range before {
+			got := slices.Sorted(slices.Values(s.stored(queue)))
+			if want := slices.Sorted(slices.Values(slices.Repeat(bodies, 3))); !slices.Equal(got, want) {
+				t.Errorf("queue %d has %v, want %v", queue, got, want)
+			}
+		}
+	})
+}
