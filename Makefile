@@ -203,15 +203,12 @@ $(CURDIR)/bin/seaweedfs/bin/weed:
 	@command -v micromamba >/dev/null || { echo "micromamba is missing: install it, or install SeaweedFS 4.18 or later and set WEED=path of its program weed" >&2; exit 1; }
 	micromamba create --yes --quiet --prefix $(CURDIR)/bin/seaweedfs --channel conda-forge seaweedfs=4.18
 
-# The static program that the pods of the released chart run. Only make test-long uses the released program here.
-CHART_OLD ?= $(if $(filter 1,$(GODDARD_LONG)),$(OLD))
-
-chart: build $(CHART_OLD) $(KUBERNETES)/helm ## run the Helm chart under Kubernetes' controllers; needs Linux, root, ip, and micromamba or KUBERNETES
+chart: build $(OLD) $(KUBERNETES)/helm ## run the Helm chart under Kubernetes' controllers; needs Linux, root, ip, and micromamba or KUBERNETES
 	$(KUBERNETES)/helm lint --quiet deploy/helm/goddard --set auth=false
 	E2E_BINARY=$(CURDIR)/bin/goddard E2E_HELM=$(KUBERNETES)/helm $(GO) test -tags testall -count=1 -run '^TestChart' ./test/e2e
 	rm -rf bin/chart && mkdir bin/chart
 	$(GO) run -C tools/package . -root ../.. -out ../../bin/chart/image -image-of $(CURDIR)/bin/goddard
-	$(GO) run -C tools/package . -root ../.. -out ../../bin/chart/release-image -image-of $(abspath $(or $(CHART_OLD),bin/goddard))
+	$(GO) run -C tools/package . -root ../.. -out ../../bin/chart/release-image -image-of $(abspath $(OLD))
 	git archive $(RELEASE_BUILD):deploy/helm | tar -x -C bin/chart
 	E2E_KUBERNETES=$(KUBERNETES) E2E_IMAGE=$(CURDIR)/bin/chart/image E2E_RELEASE_IMAGE=$(CURDIR)/bin/chart/release-image \
 		E2E_RELEASE_CHART=$(CURDIR)/bin/chart/goddard $(GO) test -tags testall -count=1 -parallel 3 -timeout 20m -v ./test/kubernetes

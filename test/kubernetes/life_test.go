@@ -105,8 +105,7 @@ func (r *release) restore(backups string) {
 	r.run("", "kubectl delete job mq-restore")
 }
 
-// A release that was installed with the last released chart is upgraded under load. CHART_OLD in the Makefile says
-// which program the old pods run.
+// A release that was installed with the last released chart and program is upgraded under load.
 func TestUpgradeFromTheLastRelease(t *testing.T) {
 	r := newRelease(t, "released")
 	r.step("install the last release")
