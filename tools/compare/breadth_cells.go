@@ -15,10 +15,12 @@ const (
 	idleSeconds = 20 // covers two rounds of cleaning
 )
 
+const createGroup = `"$G" group create $NEW && "$G" offset reset $NEW plain --to beginning --yes`
+
 var (
 	// fillSmall gives the topic "small" 400,000 messages.
 	fillSmall = shell(0, `"$G" topic create small --retention 30d && "$G" produce small -q --file lines --count 4`)
-	newGroup  = shell(0, `"$G" group create $NEW && "$G" offset reset $NEW plain --to beginning --yes`)
+	newGroup  = shell(0, createGroup)
 	pullSmall = shell(0, `rmqload pull -addr $BROKER -topic small && rmqload pull -addr $BROKER -topic small`)
 	pullOne   = shell(0, `rmqload pull -addr $BROKER -topic small -max 1 -secs 1`)
 )
@@ -48,6 +50,14 @@ var setups = []setup{
 			{name: "import", reference: "produce-file", load: shell(20_000, `"$G" topic import out export.jsonl`)},
 			{name: "resend", reference: "produce-file", load: shell(deadLetters, `"$G" dlq resend dead --all --again --to-group >resent`)},
 		},
+	},
+	{
+		prepare: []step{shell(0, `"$G" topic create plain && head -20000 lines | "$G" produce plain -q`)},
+		cells: []cell{{
+			name: "replay", reference: "produce-file",
+			before: shell(0, createGroup+` && grpcload receive -addr $GRPC -topic plain -group $NEW -size 100 -n 20000`),
+			load:   shell(20_000, `"$G" group replay $NEW --from 1h --yes >replayed`),
+		}},
 	},
 	{
 		prepare: []step{fillSmall},
