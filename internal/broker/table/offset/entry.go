@@ -112,18 +112,25 @@ func (e *entry) ensureLocked(id int32) *queue {
 	case len(e.queues) < queueRun || id < 0 || id >= protocol.MaxQueues:
 		e.queues = slices.Insert(e.queues, i, queue{id: id})
 	default:
-		first, run := id-id%queueRun, make([]queue, queueRun)
-		for n := range run {
-			run[n].id = first + int32(n)
-		}
-		from, _ := e.searchLocked(first)
-		to, _ := e.searchLocked(first + queueRun)
-		for _, q := range e.queues[from:to] {
-			run[q.id-first] = q
-		}
-		e.queues, i = slices.Replace(e.queues, from, to, run...), from+int(id-first)
+		i = e.addRunLocked(id)
 	}
 	return &e.queues[i]
+}
+
+// addRunLocked adds the missing queues of the run that has an id, and returns the index of that queue. It is a function
+// of its own, because its large frame would make the stack of each pull grow.
+func (e *entry) addRunLocked(id int32) int {
+	first, run := id-id%queueRun, make([]queue, queueRun)
+	for n := range run {
+		run[n].id = first + int32(n)
+	}
+	from, _ := e.searchLocked(first)
+	to, _ := e.searchLocked(first + queueRun)
+	for _, q := range e.queues[from:to] {
+		run[q.id-first] = q
+	}
+	e.queues = slices.Replace(e.queues, from, to, run...)
+	return from + int(id-first)
 }
 
 // get returns an offset of a queue, and whether there is one. e may be nil.
