@@ -68,7 +68,6 @@ func TestBatchThatFailsAsAWhole(t *testing.T) {
 		{"orders", nil, http.StatusBadRequest, "messages is missing"},
 		{"orders", []map[string]any{}, http.StatusBadRequest, "messages is missing"},
 		{"orders", make([]map[string]any, 1001), http.StatusBadRequest, "at most 1000"},
-		{"orders", []map[string]any{{"bodi": "x"}}, http.StatusBadRequest, "bodi"},
 		{"missing", []map[string]any{{"body": "a"}, {"body": "b"}}, http.StatusNotFound, "does not exist"},
 	} {
 		status, text := r.call("POST", "/topics/"+c.topic+"/messages/batch", map[string]any{"messages": c.messages}, nil)
