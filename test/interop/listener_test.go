@@ -56,7 +56,8 @@ func TestJavaThroughOnePort(t *testing.T) {
 	clients := map[string]*jvm{}
 	for name, cmd := range commands {
 		for _, line := range []string{
-			"topic create X-plain X-requests -q 1", "topic create X-ordered -q 1 --attribute message.type=FIFO",
+			"topic create X-plain X-requests -q 1",
+			"mqadmin updateTopic -c DefaultCluster -t X-ordered -r 1 -w 1 -a +message.type=FIFO", // at all broker groups
 			"topic create X-transactions -q 1 --attribute message.type=TRANSACTION", "mqadmin updateSubGroup -c DefaultCluster -g X-ordered -o true",
 			"acl grant shop --produce X-* --consume X-* --group X-*",
 		} {

@@ -45,6 +45,7 @@ func TestManual(t *testing.T) {
 func checkManual(t *testing.T, code manualCode, nameServer string, program *exec.Cmd) {
 	run := func(commands ...string) {
 		for _, line := range commands {
+			line, _, _ = strings.Cut(line, " #")
 			t.Log(line, "\n", rig.Goddard(t, append(strings.Fields(line)[1:], "-n", nameServer)...))
 		}
 	}
