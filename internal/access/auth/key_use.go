@@ -105,7 +105,7 @@ func (c *keyClients) since(from time.Time) (clients []KeyClient) {
 	return clients
 }
 
-// keepClients gives the keys of a rebuilt account the clients that they had in old, which may be nil.
+// keepClients copies the clients of each key from old, which may be nil, to a rebuilt account.
 func (a *account) keepClients(old *account) {
 	for _, s := range a.secrets {
 		if before := old.secret(s.text); before != nil {

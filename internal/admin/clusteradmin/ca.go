@@ -24,7 +24,7 @@ func ReadCA(ctx context.Context, a *admin.Conn) (*protocol.CAStatus, error) {
 	return status, err
 }
 
-// ChangeCA takes one step in the replacement of the cluster's CA. A step may be repeated.
+// ChangeCA performs one step of the replacement of the cluster's CA. A step may be repeated.
 func ChangeCA(ctx context.Context, a *admin.Conn, step protocol.ChangeCAHeader) (*protocol.CAStatus, error) {
 	return askAboutCA(ctx, a, &remoting.Command{Code: protocol.ChangeCA, Header: header.Of(&step)})
 }

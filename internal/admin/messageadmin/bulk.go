@@ -36,7 +36,7 @@ func newBulkSender(a *admin.Conn) *bulkSender {
 	return &bulkSender{a: a, masters: map[string]admin.Broker{}, alone: map[string]int{}}
 }
 
-// learn takes the addresses of masters from a route.
+// learn stores the addresses of the masters in a route.
 func (s *bulkSender) learn(rt *route.Route) {
 	for _, b := range rt.Brokers {
 		s.masters[b.Name] = admin.Broker{Cluster: b.Cluster, Name: b.Name, Addr: b.Master()}

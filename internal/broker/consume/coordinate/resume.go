@@ -18,7 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// save makes the present state of a group the one that the masters get with the next roster. The caller holds Coordinator.mu.
+// save records the present state of a group. The masters get it with the next roster. The caller holds Coordinator.mu.
 func (g *group) save() {
 	// The time keeps the order if a coordinator could not learn the last version.
 	g.lastSaved = max(g.lastSaved+1, time.Now().UnixMilli())
@@ -122,7 +122,7 @@ func (c *Coordinator) savedElsewhere(name string) (*protocol.SavedGroup, error) 
 	return latest, nil
 }
 
-// restore gives a new group its saved state. Each member gets a whole session to return. The caller holds Coordinator.mu.
+// restore loads the saved state into a new group. Each member gets a whole session to return. The caller holds Coordinator.mu.
 func (g *group) restore(saved *protocol.SavedGroup) {
 	g.saved, g.lastSaved = saved, saved.Version
 	g.generation = saved.Generation

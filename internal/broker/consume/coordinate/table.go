@@ -143,7 +143,7 @@ func (t *table[V]) mergeLocked(c change[V]) {
 	}
 }
 
-// changeLocked makes a change in the memory, and queues it for the file. It returns its record, or nil if it is empty.
+// changeLocked applies a change in memory, and queues it for the file. It returns its record, or nil if it is empty.
 func (t *table[V]) changeLocked(c change[V]) []byte {
 	if len(c.Removed) == 0 && len(c.Set) == 0 {
 		return nil
@@ -154,7 +154,7 @@ func (t *table[V]) changeLocked(c change[V]) []byte {
 	return record
 }
 
-// recordLocked makes a change at the master.
+// recordLocked applies a change at the master.
 func (t *table[V]) recordLocked(c change[V]) {
 	if record := t.changeLocked(c); record != nil {
 		t.log.Record(t.kind, record)

@@ -43,7 +43,7 @@ type Deps struct {
 	Route func(ctx context.Context, topic string) (*protocol.TopicRouteData, error)
 }
 
-// Service takes growths through their phases, and decides which readers wait. All methods may be called concurrently.
+// Service advances growths from phase to phase, and decides which readers wait. All methods may be called concurrently.
 type Service struct {
 	d     Deps
 	wake  chan struct{}
@@ -167,7 +167,7 @@ func (s *Service) checkRoute(ctx context.Context, t *topic.Config) error {
 	return nil
 }
 
-// finish takes a topic through the rest of its growth. After an error, it must be called again.
+// finish completes the remaining phases of a growth. After an error, it must be called again.
 func (s *Service) finish(t *topic.Config) error {
 	name, step := t.TopicName, t.Growth.Last()
 	if step.Phase == protocol.GrowthSettling {
