@@ -44,6 +44,9 @@ func TestBatchHasAResultForEachMessage(t *testing.T) {
 	if want := "[200@0 400@ 200@1 400@ 200@2 200@ 200@3 200@4 200@ 400@ 400@ 400@]"; fmt.Sprint(got) != want || sent.Failed != 5 || sent.Results[5].Handle == "" {
 		t.Fatalf("results %v, want %s: %+v", got, want, sent)
 	}
+	if text := sent.Results[len(messages)-1].Error; !strings.Contains(text, "tags") {
+		t.Errorf("the error does not name the unknown field: %s", text)
+	}
 	var received groupops.Received
 	r.must("POST", "/groups/billing/receive", map[string]any{"topic": "orders"}, &received)
 	bodies := ""
