@@ -142,7 +142,7 @@ $(CURDIR)/bin/goddard-%:
 	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && git archive $* | tar -x -C "$$dir" && CGO_ENABLED=0 $(GO) build -C "$$dir" -o $@ ./cmd/goddard
 
 upgrade: build $(OLD) ## upgrade from the last release and go back, under load; OLD=its program, by default built from git
-	E2E_BINARY=$(CURDIR)/bin/goddard E2E_RELEASE_BINARY=$(abspath $(OLD)) $(GO) test -tags testall -count=1 -run '^TestWayBack' -v ./test/e2e
+	E2E_BINARY=$(CURDIR)/bin/goddard E2E_RELEASE_BINARY=$(abspath $(OLD)) $(GO) test -tags testall -count=1 -run '^Test(WayBack|DoctorBeside)' -v ./test/e2e
 
 soak: build ## put load on a server for SOAKTIME, then check for leaked files, goroutines, memory and directories
 	E2E_BINARY=$(CURDIR)/bin/goddard E2E_SOAK=$(SOAKTIME) $(GO) test -tags testall -count=1 -run '^TestSoak$$' -v ./test/e2e

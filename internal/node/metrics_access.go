@@ -12,14 +12,18 @@ import (
 	"github.com/goddard-mq/goddard/internal/node/metrics"
 )
 
-// metricsHandler returns the handler of the metrics. They name the topics and groups of all users, so with access
-// control they need the right to see the cluster.
+// MetricsNeedLogin reports whether the metrics need the right to see the cluster. They name the topics and groups of
+// all users.
+func (c *Config) MetricsNeedLogin() bool {
+	// A name server that runs alone may not know the users. It lists its topics to everybody anyway.
+	onlyNameServer := c.Broker == nil && c.Proxy == nil && c.Console == nil && c.Cluster == nil
+	return c.Access != nil && !c.PublicMetrics && !onlyNameServer
+}
+
 func (n *node) metricsHandler() http.Handler {
 	serve := metrics.Handler(n.gatherer, n.log)
 	guard := n.users.Guard()
-	// A name server that runs alone may not know the users. It lists its topics to everybody anyway.
-	onlyNameServer := n.cfg.Broker == nil && n.cfg.Proxy == nil && n.cfg.Console == nil && n.cfg.Cluster == nil
-	if guard == nil || n.cfg.PublicMetrics || onlyNameServer {
+	if guard == nil || !n.cfg.MetricsNeedLogin() {
 		return serve
 	}
 	return onlyViewers(guard, serve)

@@ -34,7 +34,8 @@ func NewDoctor() *cobra.Command {
 		Long: `Check whether a server with the given flags can start on this machine, and what could go wrong
 later: configuration, ports, the address for clients, name servers, disk space and speed, clock, and
 limits. Each line with a problem says what to change. If the server is running, it is asked whether
-it is ready, and why not.
+it is ready, and why not. Beside a server of the last release, the command also names the steps
+that you must take before the upgrade.
 
 Use the flags, environment variables and configuration file of the server. Nothing is started and
 nothing is changed. The exit code is 1 if there is a failure. For a running cluster, use 'goddard status'.`,
@@ -133,5 +134,6 @@ func (f *serverFlags) diagnose(cmd *cobra.Command, role string) []doctor.Finding
 	for _, text := range s.node.AccessNotices() {
 		findings = append(findings, doctor.Finding{Check: "protection", Severity: doctor.Warning, Text: text})
 	}
-	return append(findings, doctor.Diagnose(cmd.Context(), s.node)...)
+	_, err = f.env.PrivateFS().Stat(s.ownFile(accessFile)) // Each start of this version writes that file.
+	return append(findings, doctor.Diagnose(cmd.Context(), s.node, !errors.Is(err, os.ErrNotExist))...)
 }
