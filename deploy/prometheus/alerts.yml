@@ -290,7 +290,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Queues of group {{ $labels.consumer_group }} wait, because its members have different filters"
-          description: "goddard group check {{ $labels.consumer_group }} names the members, and says when messages will be skipped."
+          description: "goddard group check {{ $labels.consumer_group }} names the members, and says when the waiting messages will become dead letters."
           runbook_url: https://github.com/goddard-mq/goddard/blob/main/docs/operate/alerts.md#messages
 
       - alert: GoddardLaneBlocked

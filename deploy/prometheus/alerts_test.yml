@@ -405,7 +405,7 @@ tests:
           - exp_labels: {severity: warning, cluster: c, consumer_group: billing}
             exp_annotations:
               summary: "Queues of group billing wait, because its members have different filters"
-              description: "goddard group check billing names the members, and says when messages will be skipped."
+              description: "goddard group check billing names the members, and says when the waiting messages will become dead letters."
               runbook_url: https://github.com/goddard-mq/goddard/blob/main/docs/operate/alerts.md#messages
 
   - name: members that differ for longer than a deployment
