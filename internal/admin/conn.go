@@ -154,6 +154,15 @@ func Read[T any](resp *remoting.Command, what string) (*T, error) {
 	return body, nil
 }
 
+// Fetch sends a request to one server like [Conn.Ask], and decodes the body of the response like [Read].
+func Fetch[T any](ctx context.Context, a *Conn, addr string, req *remoting.Command, what string) (*T, error) {
+	resp, err := a.Ask(ctx, addr, req)
+	if err != nil {
+		return nil, err
+	}
+	return Read[T](resp, what)
+}
+
 // IsCode reports whether err is a response with a code. A timeout is none, although protocol.CodeOf returns SystemError for it.
 func IsCode(err error, code int32) bool {
 	response, ok := errors.AsType[*protocol.Error](err)

@@ -5,7 +5,6 @@ package accessadmin
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -34,20 +33,9 @@ func ChangeUser(ctx context.Context, a *admin.Conn, t admin.Target, c auth.Comma
 
 // Refusals returns the latest refusals of all servers with a broker of the target, the newest first.
 func Refusals(ctx context.Context, a *admin.Conn, t admin.Target) ([]auth.RefusalCount, error) {
-	info, err := a.Clusters(ctx)
+	brokers, err := allBrokers(ctx, a, t)
 	if err != nil {
 		return nil, err
-	}
-	var brokers []admin.Broker
-	for name, group := range info.BrokerAddrTable {
-		for _, addr := range group.BrokerAddrs {
-			if b := (admin.Broker{Cluster: group.Cluster, Name: name, Addr: addr}); t.Has(b) {
-				brokers = append(brokers, b)
-			}
-		}
-	}
-	if len(brokers) == 0 {
-		return nil, errors.New("no such broker is registered")
 	}
 	lists, err := admin.Each("list the refusals", brokers, func(b admin.Broker) ([]auth.RefusalCount, error) {
 		return userrequest.Ask[[]auth.RefusalCount](ctx, a, b, &remoting.Command{Code: protocol.ListRefusals}, nil)

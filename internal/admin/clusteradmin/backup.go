@@ -19,14 +19,12 @@ import (
 // BeginBackup makes the master at an address take a snapshot.
 func BeginBackup(ctx context.Context, a *admin.Conn, addr string) (*protocol.BackupSnapshot, error) {
 	h := header.Of(&protocol.BeginBackupHeader{Segments: true})
-	resp, err := a.Ask(ctx, addr, &remoting.Command{Code: protocol.BeginBackup, Header: h})
+	req := &remoting.Command{Code: protocol.BeginBackup, Header: h}
+	body, err := admin.Fetch[protocol.BackupSnapshot](ctx, a, addr, req, "the snapshot")
 	if admin.IsCode(err, protocol.RequestCodeNotSupported) {
 		return nil, fmt.Errorf("the broker is a Java broker, which cannot be backed up while it runs: %w", err)
 	}
-	if err != nil {
-		return nil, err
-	}
-	return admin.Read[protocol.BackupSnapshot](resp, "the snapshot")
+	return body, err
 }
 
 // ReadBackup returns a part of a snapshot, and where it continues.

@@ -248,11 +248,8 @@ func ReadLogEpochs(ctx context.Context, a *admin.Conn, t admin.Target) ([]LogEpo
 		return nil, err
 	}
 	caches, err := admin.Each("ask for the epochs", nodes, func(n admin.Node) (*protocol.EpochCache, error) {
-		resp, err := a.Ask(ctx, n.Addr, &remoting.Command{Code: protocol.GetBrokerEpochCache})
-		if err != nil {
-			return nil, err
-		}
-		return admin.Read[protocol.EpochCache](resp, "the epochs of "+n.String())
+		req := &remoting.Command{Code: protocol.GetBrokerEpochCache}
+		return admin.Fetch[protocol.EpochCache](ctx, a, n.Addr, req, "the epochs of "+n.String())
 	})
 	var all []LogEpochs
 	for i, c := range caches {

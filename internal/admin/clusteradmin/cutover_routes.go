@@ -181,11 +181,8 @@ func setRedirect(ctx context.Context, a *admin.Conn, nameServers []string, r *pr
 // checkRoutes asks for a route as clients do, and returns an error unless the mirror has the master of each group.
 func (c *Cutover) checkRoutes(ctx context.Context) error {
 	check := func(addr string) error {
-		resp, err := c.Source.Ask(ctx, addr, &remoting.Command{Code: protocol.GetRouteInfoByTopic, Header: header.Of(&protocol.RouteRequest{Topic: protocol.TopicSelfTest})})
-		if err != nil {
-			return err
-		}
-		route, err := admin.Read[protocol.TopicRouteData](resp, "a route")
+		req := &remoting.Command{Code: protocol.GetRouteInfoByTopic, Header: header.Of(&protocol.RouteRequest{Topic: protocol.TopicSelfTest})}
+		route, err := admin.Fetch[protocol.TopicRouteData](ctx, c.Source, addr, req, "a route")
 		if err != nil {
 			return err
 		}

@@ -54,11 +54,8 @@ func (r *Remaining) Empty() bool {
 // ReadRemaining returns what a broker still has to deliver.
 func ReadRemaining(ctx context.Context, a *admin.Conn, b admin.Broker) (*Remaining, error) {
 	r := &Remaining{Unread: map[string]Unread{}}
-	resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.GetBrokerRuntimeInfo, Header: header.Of(&protocol.RuntimeInfoHeader{Pending: true})})
-	if err != nil {
-		return nil, err
-	}
-	info, err := admin.Read[protocol.KVTable](resp, "the state of "+b.String())
+	req := &remoting.Command{Code: protocol.GetBrokerRuntimeInfo, Header: header.Of(&protocol.RuntimeInfoHeader{Pending: true})}
+	info, err := admin.Fetch[protocol.KVTable](ctx, a, b.Addr, req, "the state of "+b.String())
 	if err != nil {
 		return nil, err
 	}

@@ -119,11 +119,8 @@ func Replications(ctx context.Context, a *admin.Conn, t admin.Target) ([]Replica
 		return nil, err
 	}
 	states, err := admin.Each("ask for the replication state", nodes, func(n admin.Node) (*protocol.HAStatus, error) {
-		resp, err := a.Ask(ctx, n.Addr, &remoting.Command{Code: protocol.GetBrokerHAStatus})
-		if err != nil {
-			return nil, err
-		}
-		return admin.Read[protocol.HAStatus](resp, "the replication state of "+n.String())
+		req := &remoting.Command{Code: protocol.GetBrokerHAStatus}
+		return admin.Fetch[protocol.HAStatus](ctx, a, n.Addr, req, "the replication state of "+n.String())
 	})
 	var all []Replication
 	for i, s := range states {

@@ -188,11 +188,8 @@ func ownTopicsAt(ctx context.Context, a *admin.Conn, brokers []admin.Broker, req
 		} else if b.Addr == "" {
 			return nil, admin.ErrNoMaster
 		}
-		resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.GetAllTopicConfig})
-		if err != nil {
-			return nil, err
-		}
-		all, err := admin.Read[protocol.TopicConfigWrapper](resp, "the topics")
+		req := &remoting.Command{Code: protocol.GetAllTopicConfig}
+		all, err := admin.Fetch[protocol.TopicConfigWrapper](ctx, a, b.Addr, req, "the topics")
 		if err != nil {
 			return nil, err
 		}

@@ -86,14 +86,11 @@ func askAllAboutScrub(ctx context.Context, a *admin.Conn, t admin.Target, code i
 }
 
 func askAboutScrub(ctx context.Context, a *admin.Conn, b admin.Broker, code int32) Scrub {
-	resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: code})
+	req := &remoting.Command{Code: code}
+	status, err := admin.Fetch[protocol.ScrubStatus](ctx, a, b.Addr, req, fmt.Sprintf("the status of scrubbing at %s", b))
 	if protocol.HasCode(err, protocol.RequestCodeNotSupported) {
 		err = errors.New("this version cannot scrub: upgrade the server")
 	}
-	if err != nil {
-		return Scrub{Broker: b, Err: err}
-	}
-	status, err := admin.Read[protocol.ScrubStatus](resp, fmt.Sprintf("the status of scrubbing at %s", b))
 	if err != nil {
 		return Scrub{Broker: b, Err: err}
 	}

@@ -36,16 +36,14 @@ func ReadTraffic(ctx context.Context, a *admin.Conn, topic string, counter Count
 		return Traffic{}, err
 	}
 	results, err := admin.Each("ask for the traffic of topic "+topic, brokers, func(b admin.Broker) (*protocol.BrokerStatsData, error) {
-		resp, err := a.Ask(ctx, b.Addr, &remoting.Command{
+		req := &remoting.Command{
 			Code: protocol.ViewBrokerStatsData, Header: header.Of(&protocol.BrokerStatsHeader{StatsName: string(counter), StatsKey: key}),
-		})
+		}
+		body, err := admin.Fetch[protocol.BrokerStatsData](ctx, a, b.Addr, req, "the traffic")
 		if admin.IsCode(err, protocol.SystemError) {
 			return nil, nil // the broker has not counted anything
 		}
-		if err != nil {
-			return nil, err
-		}
-		return admin.Read[protocol.BrokerStatsData](resp, "the traffic")
+		return body, err
 	})
 	var sum Traffic
 	for _, r := range results {

@@ -19,14 +19,12 @@ import (
 // automatic end. It asks one broker of each group.
 func UpgradeOf(ctx context.Context, a *admin.Conn, brokers []admin.Broker) (all protocol.UpgradeStatus, err error) {
 	each, err := admin.Each("ask for the state of the upgrade", brokers, func(b admin.Broker) (*protocol.UpgradeStatus, error) {
-		resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.GetUpgrade})
+		req := &remoting.Command{Code: protocol.GetUpgrade}
+		body, err := admin.Fetch[protocol.UpgradeStatus](ctx, a, b.Addr, req, "the state of the upgrade of "+b.String())
 		if protocol.HasCode(err, protocol.RequestCodeNotSupported) {
 			return &protocol.UpgradeStatus{Finished: dataformat.Reversible, Blockers: []protocol.UpgradeBlocker{{Step: "upgrade " + b.Addr, Older: true}}}, nil
 		}
-		if err != nil {
-			return nil, err
-		}
-		return admin.Read[protocol.UpgradeStatus](resp, "the state of the upgrade of "+b.String())
+		return body, err
 	})
 	if err != nil {
 		return all, err

@@ -34,13 +34,10 @@ func TimeSpans(ctx context.Context, a *admin.Conn, t admin.Target, group, topic 
 }
 
 func timeSpansAt(ctx context.Context, a *admin.Conn, b admin.Broker, group, topic string) (*protocol.ConsumeTimeSpans, error) {
-	resp, err := a.Ask(ctx, b.Addr, &remoting.Command{
+	req := &remoting.Command{
 		Code: protocol.QueryConsumeTimeSpan, Header: header.Of(&protocol.GroupTopicHeader{Group: group, Topic: topic}),
-	})
-	if err != nil {
-		return nil, err
 	}
-	return admin.Read[protocol.ConsumeTimeSpans](resp, "the times of topic "+topic)
+	return admin.Fetch[protocol.ConsumeTimeSpans](ctx, a, b.Addr, req, "the times of topic "+topic)
 }
 
 // ConsumeStatsAt returns the progress of all groups at one broker.
@@ -49,9 +46,6 @@ func ConsumeStatsAt(ctx context.Context, a *admin.Conn, addr string, ordered boo
 }
 
 func consumeStatsAt(ctx context.Context, a *admin.Conn, addr string, h *protocol.BrokerConsumeStatsHeader) (*protocol.ConsumeStatsList, error) {
-	resp, err := a.Ask(ctx, addr, &remoting.Command{Code: protocol.GetBrokerConsumeStats, Header: header.Of(h)})
-	if err != nil {
-		return nil, err
-	}
-	return admin.Read[protocol.ConsumeStatsList](resp, "the progress of the groups")
+	req := &remoting.Command{Code: protocol.GetBrokerConsumeStats, Header: header.Of(h)}
+	return admin.Fetch[protocol.ConsumeStatsList](ctx, a, addr, req, "the progress of the groups")
 }

@@ -66,11 +66,8 @@ func Producers(ctx context.Context, a *admin.Conn, t admin.Target) ([]Client, er
 		return nil, err
 	}
 	tables, err := admin.Each("ask for the producers", masters, func(b admin.Broker) (*protocol.ProducerTable, error) {
-		resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.GetAllProducerInfo})
-		if err != nil {
-			return nil, err
-		}
-		return admin.Read[protocol.ProducerTable](resp, "the producers")
+		req := &remoting.Command{Code: protocol.GetAllProducerInfo}
+		return admin.Fetch[protocol.ProducerTable](ctx, a, b.Addr, req, "the producers")
 	})
 	type key struct{ group, id string }
 	found := map[key]Client{}

@@ -260,11 +260,8 @@ func ProgressAt(ctx context.Context, a *admin.Conn, b admin.Broker, group, topic
 }
 
 func askProgress(ctx context.Context, a *admin.Conn, b admin.Broker, h *protocol.ConsumeStatsHeader) (*protocol.ConsumeStats, error) {
-	resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.GetConsumeStats, Header: header.Of(h)})
-	if err != nil {
-		return nil, err
-	}
-	return admin.Read[protocol.ConsumeStats](resp, "the progress of group "+h.ConsumerGroup)
+	req := &remoting.Command{Code: protocol.GetConsumeStats, Header: header.Of(h)}
+	return admin.Fetch[protocol.ConsumeStats](ctx, a, b.Addr, req, "the progress of group "+h.ConsumerGroup)
 }
 
 // ReadMembers returns the connected clients of a group by client id, and their subscriptions. It is no error if there are

@@ -31,16 +31,14 @@ func checkGroupsAt(
 	ctx context.Context, a *admin.Conn, masters []admin.Broker, group string,
 ) (map[string]*protocol.GroupCheck, error) {
 	results, err := admin.Each("check the consumer groups", masters, func(b admin.Broker) (*protocol.GroupCheck, error) {
-		resp, err := a.Ask(ctx, b.Addr, &remoting.Command{
+		req := &remoting.Command{
 			Code: protocol.CheckConsumerGroups, Header: header.Of(&protocol.CheckGroupsHeader{Group: group}),
-		})
+		}
+		body, err := admin.Fetch[protocol.GroupCheck](ctx, a, b.Addr, req, "the faults of the groups")
 		if admin.IsCode(err, protocol.RequestCodeNotSupported) {
 			return nil, ErrNoCheck
 		}
-		if err != nil {
-			return nil, err
-		}
-		return admin.Read[protocol.GroupCheck](resp, "the faults of the groups")
+		return body, err
 	})
 	checks := map[string]*protocol.GroupCheck{}
 	for i, r := range results {

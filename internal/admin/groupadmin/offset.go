@@ -172,11 +172,8 @@ func queuesOf(ctx context.Context, a *admin.Conn, t admin.Target, group, topic s
 }
 
 func queuesAt(ctx context.Context, a *admin.Conn, b admin.Broker, group, topic string) ([]queueState, error) {
-	resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.GetTopicStatsInfo, Header: header.Of(&protocol.TopicHeader{Topic: topic})})
-	if err != nil {
-		return nil, err
-	}
-	stats, err := admin.Read[protocol.TopicStats](resp, "the queues of topic "+topic)
+	req := &remoting.Command{Code: protocol.GetTopicStatsInfo, Header: header.Of(&protocol.TopicHeader{Topic: topic})}
+	stats, err := admin.Fetch[protocol.TopicStats](ctx, a, b.Addr, req, "the queues of topic "+topic)
 	if err != nil {
 		return nil, err
 	}

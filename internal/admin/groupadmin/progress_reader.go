@@ -72,11 +72,7 @@ func (k knownGroups) update(ctx context.Context, a *admin.Conn, addr string) ([]
 	for digest := range k {
 		req.Body = protocol.AppendDigest(req.Body, digest)
 	}
-	resp, err := a.Ask(ctx, addr, req)
-	if err != nil {
-		return nil, err
-	}
-	list, err := admin.Read[protocol.ConsumeStatsList](resp, "the progress of the groups")
+	list, err := admin.Fetch[protocol.ConsumeStatsList](ctx, a, addr, req, "the progress of the groups")
 	if err != nil {
 		return nil, err
 	}

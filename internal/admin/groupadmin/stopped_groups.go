@@ -54,12 +54,9 @@ func (s *StoppedGroups) LaneOf(group string) string {
 
 // readStoppedAt returns last, which may be nil, if the groups of a broker have not changed since.
 func readStoppedAt(ctx context.Context, a *admin.Conn, addr string, last *stoppedAt) (*stoppedAt, error) {
-	resp, err := a.Ask(ctx, addr, &remoting.Command{Code: protocol.GetAllSubscriptionGroupConfig, Header: header.Of(
-		&protocol.AllGroupConfigHeader{GroupSeq: new(int32(0)), MaxGroupNum: new(int32(1))})})
-	if err != nil {
-		return nil, err
-	}
-	first, err := admin.Read[protocol.SubscriptionGroupWrapper](resp, "the groups")
+	req := &remoting.Command{Code: protocol.GetAllSubscriptionGroupConfig, Header: header.Of(
+		&protocol.AllGroupConfigHeader{GroupSeq: new(int32(0)), MaxGroupNum: new(int32(1))})}
+	first, err := admin.Fetch[protocol.SubscriptionGroupWrapper](ctx, a, addr, req, "the groups")
 	if err != nil {
 		return nil, err
 	}

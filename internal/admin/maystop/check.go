@@ -90,11 +90,8 @@ func takeSurvey(ctx context.Context, conn *admin.Conn) (*survey, error) {
 
 // readReport returns one server's view of the cluster.
 func readReport(ctx context.Context, conn *admin.Conn, server string) (*protocol.ClusterState, error) {
-	resp, err := conn.Ask(ctx, server, &remoting.Command{Code: protocol.ControllerGetClusterState})
-	if err != nil {
-		return nil, err
-	}
-	return admin.Read[protocol.ClusterState](resp, "the state of the cluster")
+	req := &remoting.Command{Code: protocol.ControllerGetClusterState}
+	return admin.Fetch[protocol.ClusterState](ctx, conn, server, req, "the state of the cluster")
 }
 
 // readSettings reads minInSyncReplicas for each group of a server, from a broker that could be the master afterwards.

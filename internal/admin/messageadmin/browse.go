@@ -161,14 +161,11 @@ func callWithinQuota(ctx context.Context, a *admin.Conn, addr string, req *remot
 
 // readByEntries reads a queue that cannot be pulled.
 func readByEntries(ctx context.Context, a *admin.Conn, s *topicadmin.QueueSpan, at int64) (msgs []*Stored, next int64, err error) {
-	resp, err := a.Ask(ctx, s.Broker.Addr, &remoting.Command{
+	req := &remoting.Command{
 		Code:   protocol.QueryConsumeQueue,
 		Header: header.Of(&protocol.QueryConsumeQueueHeader{Topic: s.Topic, QueueID: s.QueueID, Index: at, Count: readAtATime}),
-	})
-	if err != nil {
-		return nil, 0, err
 	}
-	entries, err := admin.Read[protocol.ConsumeQueueData](resp, "the entries of the queue")
+	entries, err := admin.Fetch[protocol.ConsumeQueueData](ctx, a, s.Broker.Addr, req, "the entries of the queue")
 	if err != nil {
 		return nil, 0, err
 	}

@@ -102,14 +102,12 @@ func pageOf(limit, page int) int32 {
 }
 
 func listTimers(ctx context.Context, a *admin.Conn, b admin.Broker, h *protocol.ListTimersHeader) (*protocol.TimerList, error) {
-	resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.ListTimers, Header: header.Of(h)})
+	req := &remoting.Command{Code: protocol.ListTimers, Header: header.Of(h)}
+	body, err := admin.Fetch[protocol.TimerList](ctx, a, b.Addr, req, "the timed messages")
 	if admin.IsCode(err, protocol.RequestCodeNotSupported) {
 		return nil, ErrNoTimerList
 	}
-	if err != nil {
-		return nil, err
-	}
-	return admin.Read[protocol.TimerList](resp, "the timed messages")
+	return body, err
 }
 
 // TimerCounts returns the number of timed messages that are not delivered yet, by topic.

@@ -139,11 +139,8 @@ func stateOf(ctx context.Context, a *admin.Conn, m *Stored, group string, member
 }
 
 func askState(ctx context.Context, a *admin.Conn, b admin.Broker, h *protocol.MessageStateHeader) (*protocol.MessageState, error) {
-	resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.GetMessageState, Header: header.Of(h)})
-	if err != nil {
-		return nil, err
-	}
-	return admin.Read[protocol.MessageState](resp, "the state of the message")
+	req := &remoting.Command{Code: protocol.GetMessageState, Header: header.Of(h)}
+	return admin.Fetch[protocol.MessageState](ctx, a, b.Addr, req, "the state of the message")
 }
 
 // trackStates maps a status to RocketMQ's name, which has none for dead letters.

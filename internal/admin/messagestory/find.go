@@ -81,14 +81,11 @@ func (t *Teller) ask(ctx context.Context, h *protocol.FindCopiesHeader) (*findin
 		return &finding{}, err
 	}
 	answers, err := admin.Each("ask for the copies of "+h.Key, brokers, func(b admin.Broker) (*answer, error) {
-		resp, err := t.Conn.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.FindCopies, Header: header.Of(h)})
+		req := &remoting.Command{Code: protocol.FindCopies, Header: header.Of(h)}
+		list, err := admin.Fetch[protocol.CopyList](ctx, t.Conn, b.Addr, req, "the copies of the message")
 		if admin.IsCode(err, protocol.RequestCodeNotSupported) {
 			return t.askOlder(ctx, b, h)
 		}
-		if err != nil {
-			return nil, err
-		}
-		list, err := admin.Read[protocol.CopyList](resp, "the copies of the message")
 		if err != nil {
 			return nil, err
 		}

@@ -57,11 +57,8 @@ func Assess(ctx context.Context, a *admin.Conn, t admin.Target, change *protocol
 
 // assessAt sends an encoded protocol.ProposedChange to a broker.
 func assessAt(ctx context.Context, a *admin.Conn, b admin.Broker, body []byte) (*protocol.Assessment, error) {
-	resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.PreviewChange, Body: body})
-	if err != nil {
-		return nil, err
-	}
-	return admin.Read[protocol.Assessment](resp, "the assessment")
+	req := &remoting.Command{Code: protocol.PreviewChange, Body: body}
+	return admin.Fetch[protocol.Assessment](ctx, a, b.Addr, req, "the assessment")
 }
 
 // With returns known together with the warnings of the brokers. known has those that this package finds by itself, also

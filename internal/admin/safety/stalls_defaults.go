@@ -30,14 +30,12 @@ func StallsWithDefaults(ctx context.Context, a *admin.Conn, t admin.Target) (War
 	change := &protocol.ProposedChange{Settings: map[string]string{config.DefaultsKey: config.SafeDefaults}}
 	body := javajson.Marshal(change, javajson.Standard)
 	answers, err := admin.Each("check the consumer groups", masters, func(b admin.Broker) (*protocol.Assessment, error) {
-		resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.PreviewChange, Body: body})
+		req := &remoting.Command{Code: protocol.PreviewChange, Body: body}
+		answer, err := admin.Fetch[protocol.Assessment](ctx, a, b.Addr, req, "the assessment")
 		if admin.IsCode(err, protocol.RequestCodeNotSupported) {
 			return assessJava(ctx, a, b)
 		}
-		if err != nil {
-			return nil, err
-		}
-		return admin.Read[protocol.Assessment](resp, "the assessment")
+		return answer, err
 	})
 	var c Costs
 	for _, one := range answers {

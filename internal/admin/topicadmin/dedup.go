@@ -21,11 +21,8 @@ func DedupStatus(ctx context.Context, a *admin.Conn, t admin.Target, topic strin
 		return nil, err
 	}
 	results, err := admin.Each("ask for the deduplication window of topic "+topic, masters, func(b admin.Broker) (*protocol.TopicStats, error) {
-		resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.GetTopicStatsInfo, Header: header.Of(&protocol.TopicHeader{Topic: topic})})
-		if err != nil {
-			return nil, err
-		}
-		return admin.Read[protocol.TopicStats](resp, "the queues of topic "+topic)
+		req := &remoting.Command{Code: protocol.GetTopicStatsInfo, Header: header.Of(&protocol.TopicHeader{Topic: topic})}
+		return admin.Fetch[protocol.TopicStats](ctx, a, b.Addr, req, "the queues of topic "+topic)
 	})
 	windows := map[string]*protocol.DedupStatus{}
 	for i, r := range results {

@@ -21,14 +21,11 @@ func Holds(ctx context.Context, a *admin.Conn, t admin.Target, topic string) (ma
 	}
 	answers, err := admin.Each("ask which groups hold the log", masters, func(b admin.Broker) (*protocol.LogHolds, error) {
 		req := &remoting.Command{Code: protocol.GetLogHolds, Header: header.Of(&protocol.TopicHeader{Topic: topic})}
-		resp, err := a.Ask(ctx, b.Addr, req)
+		body, err := admin.Fetch[protocol.LogHolds](ctx, a, b.Addr, req, "the holds of topic "+topic)
 		if admin.IsCode(err, protocol.RequestCodeNotSupported) {
 			return nil, nil
 		}
-		if err != nil {
-			return nil, err
-		}
-		return admin.Read[protocol.LogHolds](resp, "the holds of topic "+topic)
+		return body, err
 	})
 	holds := map[string]protocol.LogHolds{}
 	for i, answer := range answers {

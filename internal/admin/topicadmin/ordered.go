@@ -70,11 +70,8 @@ func readUsage(ctx context.Context, a *admin.Conn, masters []admin.Broker) Usage
 		topics   []*protocol.TopicConfig
 	}
 	parts, _ := admin.Each("ask for the topics", masters, func(b admin.Broker) (*part, error) {
-		resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.GetAllTopicConfig})
-		if err != nil {
-			return nil, err
-		}
-		all, err := admin.Read[protocol.TopicConfigWrapper](resp, "the topics")
+		req := &remoting.Command{Code: protocol.GetAllTopicConfig}
+		all, err := admin.Fetch[protocol.TopicConfigWrapper](ctx, a, b.Addr, req, "the topics")
 		if err != nil {
 			return nil, err
 		}

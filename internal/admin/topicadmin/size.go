@@ -33,9 +33,5 @@ func Size(ctx context.Context, a *admin.Conn, t admin.Target, topic string) (*pr
 
 func sizeAt(ctx context.Context, a *admin.Conn, b admin.Broker, topic string) (*protocol.TopicSize, error) {
 	req := &remoting.Command{Code: protocol.GetTopicSize, Header: header.Of(&protocol.TopicHeader{Topic: topic})}
-	resp, err := a.Ask(ctx, b.Addr, req)
-	if err != nil {
-		return nil, err
-	}
-	return admin.Read[protocol.TopicSize](resp, "the size of topic "+topic)
+	return admin.Fetch[protocol.TopicSize](ctx, a, b.Addr, req, "the size of topic "+topic)
 }

@@ -67,16 +67,13 @@ func spansAt(ctx context.Context, a *admin.Conn, b admin.Broker, topic string) (
 // RangesAt returns the queues of a topic at a broker, sorted, without the time of their oldest message. It is no error if there is no
 // such topic.
 func RangesAt(ctx context.Context, a *admin.Conn, b admin.Broker, topic string) ([]QueueSpan, error) {
-	resp, err := a.Ask(ctx, b.Addr, &remoting.Command{
+	req := &remoting.Command{
 		Code: protocol.GetTopicStatsInfo, Header: header.Of(&protocol.TopicHeader{Topic: topic}),
-	})
+	}
+	stats, err := admin.Fetch[protocol.TopicStats](ctx, a, b.Addr, req, "the queues of topic "+topic)
 	if admin.IsCode(err, protocol.TopicNotExist) {
 		return nil, nil // deleted since
 	}
-	if err != nil {
-		return nil, err
-	}
-	stats, err := admin.Read[protocol.TopicStats](resp, "the queues of topic "+topic)
 	if err != nil {
 		return nil, err
 	}

@@ -367,13 +367,10 @@ func TopicStats(ctx context.Context, a *admin.Conn, t admin.Target, topic string
 		return nil, err
 	}
 	results, err := admin.Each("ask for the queues of topic "+topic, masters, func(b admin.Broker) (*protocol.TopicStats, error) {
-		resp, err := a.Ask(ctx, b.Addr, &remoting.Command{
+		req := &remoting.Command{
 			Code: protocol.GetTopicStatsInfo, Header: header.Of(&protocol.TopicHeader{Topic: topic}),
-		})
-		if err != nil {
-			return nil, err
 		}
-		return admin.Read[protocol.TopicStats](resp, "the queues of topic "+topic)
+		return admin.Fetch[protocol.TopicStats](ctx, a, b.Addr, req, "the queues of topic "+topic)
 	})
 	queues := map[protocol.MessageQueue]protocol.TopicOffset{}
 	for _, r := range results {
@@ -417,12 +414,9 @@ func groupLists(ctx context.Context, a *admin.Conn, t admin.Target, topic string
 		return nil, err
 	}
 	return admin.Each("ask for the groups of topic "+topic, masters, func(b admin.Broker) (*protocol.GroupList, error) {
-		resp, err := a.Ask(ctx, b.Addr, &remoting.Command{
+		req := &remoting.Command{
 			Code: protocol.QueryTopicConsumeByWho, Header: header.Of(&protocol.TopicHeader{Topic: topic}),
-		})
-		if err != nil {
-			return nil, err
 		}
-		return admin.Read[protocol.GroupList](resp, "the groups of topic "+topic)
+		return admin.Fetch[protocol.GroupList](ctx, a, b.Addr, req, "the groups of topic "+topic)
 	})
 }

@@ -158,14 +158,12 @@ func (m *member) round(ctx context.Context, brokers []admin.Broker, b *batch, wa
 func (m *member) sources(ctx context.Context, brokers []admin.Broker, addr string) (list []source, err error) {
 	modes, err := admin.Each("receive from topic "+m.Topic, brokers, func(b admin.Broker) (*protocol.ConsumeMode, error) {
 		h := &protocol.ConsumeModeHeader{Group: m.Group, Topic: m.Topic, ClientAddr: addr, MemberFields: m.fields()}
-		resp, err := m.s.admin.Ask(ctx, b.Addr, request(protocol.GetConsumeMode, h))
+		req := request(protocol.GetConsumeMode, h)
+		body, err := admin.Fetch[protocol.ConsumeMode](ctx, m.s.admin, b.Addr, req, "the members of group "+m.Group)
 		if admin.IsCode(err, protocol.RequestCodeNotSupported) {
 			return &protocol.ConsumeMode{}, nil
 		}
-		if err != nil {
-			return nil, err
-		}
-		return admin.Read[protocol.ConsumeMode](resp, "the members of group "+m.Group)
+		return body, err
 	})
 	for i, mode := range modes {
 		if mode != nil {
