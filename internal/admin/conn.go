@@ -17,6 +17,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/routing/tunnel"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/transport/response"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
@@ -181,10 +182,8 @@ func (a *Conn) Call(ctx context.Context, addr string, req *remoting.Command) (*r
 		if err != nil || resp.Code != protocol.SystemError || !protocol.ErrTierFetching.In(resp.Remark) || time.Since(began) > tierPatience {
 			return resp, err
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, tierPause) {
 			return resp, nil
-		case <-time.After(tierPause):
 		}
 	}
 }

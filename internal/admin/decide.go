@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -228,10 +229,8 @@ func (a *Conn) Confirm(
 			if time.Now().After(end) {
 				return err
 			}
-			select {
-			case <-ctx.Done():
+			if !sleep.For(ctx, applyGap) {
 				return err
-			case <-time.After(applyGap):
 			}
 			err = send(b)
 		}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/routing/route"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -211,10 +212,8 @@ func (a *Conn) ChangeMasterWith(
 				a.notice(fmt.Sprintf("waiting for a master of group %s for up to %s", b.Name, ElectionWait))
 			}
 			notified = true
-			select {
-			case <-ctx.Done():
+			if !sleep.For(ctx, ElectionWait/30) {
 				return nil, err
-			case <-time.After(ElectionWait / 30):
 			}
 		}
 		before := b.Addr

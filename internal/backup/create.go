@@ -16,6 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/disk/archive"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store/compactfile"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -166,10 +167,7 @@ func (c *copier) retry(ctx context.Context, step func(context.Context) error) er
 			return fmt.Errorf("back up %s: %w", c.master, err)
 		}
 		c.snapshot = nil
-		select {
-		case <-ctx.Done():
-		case <-time.After(c.o.Patience / 60):
-		}
+		sleep.For(ctx, c.o.Patience/60)
 		if now, err := c.o.Admin.Masters(ctx, admin.Target{Cluster: c.master.Cluster, Broker: c.master.Name}); err == nil {
 			c.master = now[0]
 		}

@@ -6,6 +6,8 @@ package budget
 import (
 	"context"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/sleep"
 )
 
 // ReservePatiently is Reserve for a request whose client has an unknown timeout. For the time turn, the request waits in the queue. Then it is
@@ -31,10 +33,7 @@ func (a *Account) ReservePatiently(ctx context.Context, n int, turn time.Duratio
 		}
 		b.noteShortageLocked(a.owner)
 		b.mu.Unlock()
-		select {
-		case <-time.After(checkPeriod):
-		case <-ctx.Done():
-		}
+		sleep.For(ctx, checkPeriod)
 		b.mu.Lock()
 	}
 	return err

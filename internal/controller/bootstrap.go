@@ -22,6 +22,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/observe/events"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -121,10 +122,8 @@ func (j *joiner) join(ctx context.Context) error {
 					"a new cluster is created when all of them have answered", "missing", missing, "reason", err)
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, joinInterval) {
 			return ctx.Err()
-		case <-time.After(joinInterval):
 		}
 	}
 }

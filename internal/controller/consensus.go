@@ -19,6 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/sleep"
 )
 
 // These constants set the timing of raft. The leader sends a heartbeat at every second tick. A voter that receives no
@@ -345,10 +346,8 @@ func (c *consensus) stored(ctx context.Context, err error) error {
 		c.full.Failed(c.log, slog.LevelError,
 			"the disk is full or no file can be opened: this controller takes part again when it can store its state",
 			"err", err)
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, fullPause) {
 			return err
-		case <-time.After(fullPause):
 		}
 		if err = c.storage.saveBoth(); err == nil {
 			c.full.Resolved(c.log, "this controller takes part again")

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/vsync"
@@ -127,10 +128,7 @@ func (l *links) run(ctx context.Context, k *link) {
 			connected = false
 			l.ended(k.addr)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(wait):
-		}
+		sleep.For(ctx, wait)
 		wait = min(2*wait, redial)
 	}
 }

@@ -21,6 +21,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -217,10 +218,7 @@ func (md *sharedMetadata) change(ctx context.Context, change *metadata.Change) (
 		if resp := md.askLeaderToChange(ctx, e, body, forwardTimeout+perMiB); resp != nil && isDecision(resp) {
 			return changeResult(resp)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(tick):
-		}
+		sleep.For(ctx, tick)
 		md.view.mu.Lock()
 		revision, applied := md.view.state.Metadata.applied(e.ID)
 		if md.view.hasLeaderLocked() {

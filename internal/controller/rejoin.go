@@ -27,6 +27,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/events"
+	"github.com/goddard-mq/goddard/internal/sleep"
 )
 
 // formerPlace is what a controller has saved from its damaged files, in order to find its cluster. All fields are empty
@@ -138,10 +139,8 @@ func (j *joiner) rejoin(ctx context.Context, former *formerPlace) error {
 				"or if they are lost, see 'goddard cluster recover --help'. If no controller has intact files, "+
 				"remove their directories", "addrs", addrs, "dir", filepath.Dir(j.storage.path))
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, joinInterval) {
 			return ctx.Err()
-		case <-time.After(joinInterval):
 		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/sleep"
 )
 
 // resetFile has the name of a user and its new secret key, each on a line.
@@ -49,10 +50,8 @@ func (d *Directory) FollowResets(ctx context.Context, dir string, interval time.
 		if err := d.reset(ctx, filepath.Join(dir, resetFile)); err != nil && ctx.Err() == nil {
 			failed.FailedBecause(d.cfg.Logger, slog.LevelWarn, "cannot apply 'goddard user reset', retrying; the command must run as the user of the server", err)
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, interval) {
 			return nil
-		case <-time.After(interval):
 		}
 	}
 }

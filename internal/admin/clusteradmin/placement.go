@@ -13,6 +13,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -61,10 +62,8 @@ func whileNoLeader(ctx context.Context, a *admin.Conn, request func() error) err
 			answered && refused.Code != protocol.ControllerNotLeader && refused.Code != protocol.SystemBusy {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, admin.ElectionWait/30) {
 			return ctx.Err()
-		case <-time.After(admin.ElectionWait / 30):
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -76,10 +77,8 @@ func RemovableBrokers(ctx context.Context, a *admin.Conn, server string, timeout
 			return nil, fmt.Errorf("%s was not removed: it has the only broker with all messages of group %s. Start it until others are in sync. "+
 				"If its disk is lost, "+remedy, server, group, group)
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, ElectionPoll) {
 			return nil, ctx.Err()
-		case <-time.After(ElectionPoll):
 		}
 	}
 }

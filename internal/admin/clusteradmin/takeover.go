@@ -13,6 +13,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/cluster/migration"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -120,10 +121,8 @@ func runtimeInfoAt(ctx context.Context, a *admin.Conn, addr string) (map[string]
 		if !starting || time.Since(began) > takeoverTimeout {
 			return nil, err
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, takeoverPoll) {
 			return nil, err
-		case <-time.After(takeoverPoll):
 		}
 	}
 }
@@ -239,10 +238,8 @@ func (t *Takeover) until(ctx context.Context, what string, done func() (bool, er
 		if ok, err := done(); ok || err != nil {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, takeoverPoll) {
 			return context.Cause(ctx)
-		case <-time.After(takeoverPoll):
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -98,10 +99,8 @@ func (q *Question) await(ctx context.Context) (*Answer, error) {
 		} else if time.Since(lastHope) > patience {
 			return nil, err
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, pollInterval+rand.N(pollInterval)) {
 			return nil, ctx.Err()
-		case <-time.After(pollInterval + rand.N(pollInterval)):
 		}
 	}
 }

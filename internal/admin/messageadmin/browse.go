@@ -13,6 +13,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/transport/response"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -151,10 +152,8 @@ func callWithinQuota(ctx context.Context, a *admin.Conn, addr string, req *remot
 			told = true
 			a.Notice("%s", "waiting: "+resp.Remark)
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, flowControlDelay) {
 			return resp, nil
-		case <-time.After(flowControlDelay):
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -61,10 +62,8 @@ func Ensure(ctx context.Context, c *admin.Conn, topic string) ([]Queue, error) {
 		default:
 			return nil, fmt.Errorf("number the queues of topic %s: %w", topic, err)
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, attemptGap) {
 			return nil, ctx.Err()
-		case <-time.After(attemptGap):
 		}
 	}
 }

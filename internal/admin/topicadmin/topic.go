@@ -14,6 +14,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/routing/route"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -135,9 +136,7 @@ func AwaitRoute(ctx context.Context, a *admin.Conn, cfg *protocol.TopicConfig, b
 	ctx, cancel := context.WithTimeout(ctx, routeWait)
 	defer cancel()
 	for !routeTells(ctx, a, cfg, brokers) {
-		select {
-		case <-time.After(routeGap):
-		case <-ctx.Done():
+		if !sleep.For(ctx, routeGap) {
 			return
 		}
 	}

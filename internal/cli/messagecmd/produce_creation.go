@@ -13,6 +13,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
+	"github.com/goddard-mq/goddard/internal/sleep"
 )
 
 // creationNotice tells the user if a message has created its topic, because the name may be a typing mistake.
@@ -68,10 +69,8 @@ func (n *creationNotice) waitForRoute(ctx context.Context) bool {
 		if _, err := n.conn.TopicRoute(ctx, n.topic); !errors.Is(err, admin.ErrNoTopic) {
 			return err == nil
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, 20*time.Millisecond) {
 			return false
-		case <-time.After(20 * time.Millisecond):
 		}
 	}
 }

@@ -128,10 +128,8 @@ func (u *Users) Run(ctx context.Context, log *slog.Logger) {
 		if err != nil && ctx.Err() == nil {
 			failed.FailedBecause(log, slog.LevelWarn, "new passwords of this console do not work at other servers yet, retrying", err)
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.Beat(ctx, time.Second) {
 			return
-		case <-time.After(sleep.UntilBeat(time.Second)):
 		}
 	}
 }

@@ -20,6 +20,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/sleep"
 )
 
 const UsersFile = "users.json"
@@ -88,10 +89,8 @@ func AwaitReset(ctx context.Context, dir, name string) (accepted bool, err error
 			}
 			return true, nil
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, 50*time.Millisecond) {
 			return false, nil
-		case <-time.After(50 * time.Millisecond):
 		}
 	}
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/console/resend"
 	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/routing/route"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -152,10 +153,8 @@ func (w *Watcher) Run(ctx context.Context) {
 		case <-ticker.C:
 		case <-w.again:
 			// A program that changes something all the time does not keep the brokers busy with this.
-			select {
-			case <-ctx.Done():
+			if !sleep.For(ctx, 3*took-time.Since(began.Add(took))) {
 				return
-			case <-time.After(3*took - time.Since(began.Add(took))):
 			}
 		}
 	}

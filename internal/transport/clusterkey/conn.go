@@ -14,6 +14,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/nowait"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/transport/resolve"
@@ -178,10 +179,7 @@ func (k *Key) dial(ctx context.Context, addr, protocol string, keyless *tlsconfi
 		refused = fmt.Errorf("%w (%w)", errNotAccepted, refused)
 	}
 	k.failed.Failed(k.log, slog.LevelWarn, "cannot connect to another server of the cluster", "addr", addr, "err", refused)
-	select {
-	case <-ctx.Done():
-	case <-time.After(failurePause):
-	}
+	sleep.For(ctx, failurePause)
 	return nil, refused
 }
 

@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/sleep"
 )
 
 // minProgress is the number of bytes that must arrive within each timeout of Download.
@@ -38,10 +40,8 @@ func (c *Client) waitForStall(ctx context.Context, addr string, period time.Dura
 		before = conn.received.Load()
 	}
 	for {
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, period) {
 			return false
-		case <-time.After(period):
 		}
 		conn := c.Current(addr)
 		if conn == nil || conn.in.held.Load() == 0 { // complete responses to other requests are no reason to wait
