@@ -80,7 +80,6 @@ type pullResult struct {
 	status    pullStatus
 	messages  []*Received // the messages that match the filter
 	next      int64       // the offset at which the next pull starts
-	min       int64       // the offset of the oldest message in the queue
 	max       int64       // the offset after the newest message
 	suggested int64       // id of the broker to pull from next
 }
@@ -121,7 +120,6 @@ func (s *session) pull(ctx context.Context, cfg *pullConfig, r *pullRequest) (*p
 	a := &pullResult{
 		status:    status,
 		next:      h.NextBeginOffset,
-		min:       h.MinOffset,
 		max:       h.MaxOffset,
 		suggested: h.SuggestBrokerID,
 	}

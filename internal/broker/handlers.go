@@ -162,7 +162,6 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 			Progress: b.view,
 			Config:   b.cfg,
 			Topics:   b.topics,
-			Groups:   b.groups,
 			Store:    b.store,
 			Stats:    b.stats,
 			Windows:  b.windows,
@@ -249,7 +248,6 @@ func (b *Broker) newGroupHandler() *admin.GroupHandler {
 		Config:  b.cfg,
 		Groups:  b.groups,
 		Topics:  b.topics,
-		State:   b.state,
 		Role:    b.role,
 		Sharing: b.sharing,
 		InUse:   inUse,
@@ -292,7 +290,7 @@ func (b *Broker) timerHandler() *clients.TimerHandler {
 }
 
 func (b *Broker) newTopicHandler() *admin.TopicHandler {
-	return &admin.TopicHandler{Config: b.cfg, Topics: b.topics, State: b.state, Role: b.role, Sharing: b.sharing, Registrar: b.registrar,
+	return &admin.TopicHandler{Config: b.cfg, Topics: b.topics, Role: b.role, Sharing: b.sharing, Registrar: b.registrar,
 		DeletesLater: func(topic string) bool { return b.canary.DeletesLater(topic) },
 		Limits:       b.limits,
 		Guard:        b.losses.guard,

@@ -161,7 +161,7 @@ func New(cfg Config) (_ *Console, err error) {
 	}
 	c.Receivers = httpconsumer.New(c.Admin, c.Connect)
 	c.Known = watch.OpenKnownBrokers(cfg.Dir, cfg.Logger)
-	c.Watcher = watch.NewWatcher(c.Admin, c.History, c.Known, cfg.Interval, cfg.Logger)
+	c.Watcher = watch.NewWatcher(c.Admin, c.History, c.Known, cfg.Interval)
 	c.Watcher.Jobs, c.Watcher.RoundWait = c.Jobs, cmp.Or(cfg.RoundWait, watch.DefaultRoundWait)
 	c.server = server.New(c.Services, ops.Operations())
 	return c, nil

@@ -23,7 +23,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
-	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // Deps holds the dependencies of a name server. All of them are optional.
@@ -78,10 +77,6 @@ type Server struct {
 	router *router.Router
 	// client sends notifications to brokers.
 	client *remoting.Client
-
-	// mu guards listeners.
-	mu        vsync.Mutex
-	listeners []net.Listener
 }
 
 // New creates a name server. It locks the directories of its files and reads the key-value settings. The caller must
@@ -163,20 +158,7 @@ func New(cfg Config, d Deps) (_ *Server, err error) {
 
 // Serve accepts connections from l and blocks until Shutdown or Close. It can be called for several listeners.
 func (s *Server) Serve(l net.Listener) error {
-	s.mu.Lock()
-	s.listeners = append(s.listeners, l)
-	s.mu.Unlock()
 	return s.server.Serve(l)
-}
-
-// Addr returns the address of the first listener, or nil before Serve is called.
-func (s *Server) Addr() net.Addr {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.listeners) == 0 {
-		return nil
-	}
-	return s.listeners[0].Addr()
 }
 
 // Config returns the current settings.

@@ -25,7 +25,6 @@ func (s *Store) assembleDispatch() {
 		config:     s.cfg.Load,
 		replicated: s.deps.Replicated,
 		logger:     s.deps.Logger,
-		fs:         s.deps.FS,
 		log:        s.log,
 		checksums:  s.checksums,
 		sets:       s.sets,

@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/disk/blocksum"
-	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
@@ -32,7 +31,6 @@ type checkpointer struct {
 	config     func() *Config
 	replicated bool // is Deps.Replicated
 	logger     *slog.Logger
-	fs         vfs.FS
 	log        *commitlog.Log
 	checksums  *logChecksums
 	sets       queueSets

@@ -30,7 +30,7 @@ func TestFlippedBitIsReported(t *testing.T) {
 		if err := os.WriteFile(path, flipped, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		entries, _, err := l.Newest(Filter{}, 0, 10)
+		entries, _, err := l.Answer(Query{Limit: 10})
 		right := slices.DeleteFunc(slices.Clone(entries), func(e Entry) bool { return e.Action == ActionDamaged })
 		if err != nil || (len(right) != 3 && len(right) == len(entries)) {
 			t.Fatalf("byte %d: the loss of an entry is not reported: %+v, %v", at, entries, err)

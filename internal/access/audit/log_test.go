@@ -22,11 +22,11 @@ func open(t *testing.T, dir string) *Log {
 
 func actions(t *testing.T, l *Log, f Filter, skip, limit int) (list []string, more bool) {
 	t.Helper()
-	entries, more, err := l.Newest(f, skip, limit)
+	entries, more, err := l.Answer(Query{Filter: f, Limit: skip + limit})
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, e := range entries {
+	for _, e := range entries[min(skip, len(entries)):] {
 		list = append(list, e.Action)
 	}
 	return list, more

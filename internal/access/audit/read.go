@@ -96,19 +96,12 @@ func (l *Log) readFile(path string) ([]byte, error) {
 	return os.ReadFile(path)
 }
 
-// Newest returns entries that match a filter, the newest first, after skipping some. more reports whether there are others.
-func (l *Log) Newest(f Filter, skip, limit int) (entries []Entry, more bool, err error) {
-	return l.read(&Query{Filter: f, Limit: limit}, skip)
-}
-
 // Answer returns the entries that a query selects, the newest first. more reports whether there are others.
-func (l *Log) Answer(q Query) (entries []Entry, more bool, err error) { return l.read(&q, 0) }
-
-func (l *Log) read(q *Query, skip int) (entries []Entry, more bool, err error) {
+func (l *Log) Answer(q Query) (entries []Entry, more bool, err error) {
 	l.Flush()
 	changes := &cursor{backward: backward{series: &l.changes}, newer: l.Now()}
 	refusals := &cursor{backward: backward{series: &l.refusals}, newer: l.Now()}
-	for err = cmp.Or(l.advance(changes, q), l.advance(refusals, q)); err == nil; {
+	for err = cmp.Or(l.advance(changes, &q), l.advance(refusals, &q)); err == nil; {
 		newer := changes
 		if changes.entry == nil || refusals.entry != nil && refusals.entry.Time.After(changes.entry.Time) {
 			newer = refusals
@@ -116,14 +109,12 @@ func (l *Log) read(q *Query, skip int) (entries []Entry, more bool, err error) {
 		switch {
 		case newer.entry == nil:
 			return entries, false, nil
-		case skip > 0:
-			skip--
 		case len(entries) == q.Limit:
 			return entries, true, nil
 		default:
 			entries = append(entries, *newer.entry)
 		}
-		err = l.advance(newer, q)
+		err = l.advance(newer, &q)
 	}
 	return nil, false, err
 }
@@ -132,8 +123,6 @@ func (l *Log) read(q *Query, skip int) (entries []Entry, more bool, err error) {
 type Query struct {
 	Filter
 	Limit int `json:"limit"` // from 1 to MaxLimit
-
-	// Servers of 1.2.0 ignore the following fields.
 
 	// Actions selects only the entries with one of these actions, unless it is empty.
 	Actions []string `json:"actions,omitempty"`

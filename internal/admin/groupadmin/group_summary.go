@@ -19,10 +19,9 @@ import (
 type GroupSummary struct {
 	Name    string
 	Members int
-	Model   protocol.MessageModel // "" without members
-	Lag     int64                 // messages to consume
-	Waiting time.Duration         // since the oldest of them was stored
-	Rate    float64               // messages per second by which its offsets advance; at RocketMQ's brokers those that it pulls
+	Lag     int64         // messages to consume
+	Waiting time.Duration // since the oldest of them was stored
+	Rate    float64       // messages per second by which its offsets advance; at RocketMQ's brokers those that it pulls
 
 	InFlight *int64 // messages of Lag that are popped and not acknowledged; nil if the group does not pop
 }
@@ -40,7 +39,7 @@ func GroupSummaries(ctx context.Context, a *admin.Conn, t admin.Target) ([]Group
 	})
 	for i, m := range members {
 		if m != nil {
-			all[i].Members, all[i].Model = len(m.Clients), m.Model
+			all[i].Members = len(m.Clients)
 		}
 	}
 	return all, errors.Join(err, membersErr)

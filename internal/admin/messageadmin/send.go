@@ -126,7 +126,6 @@ type Sent struct {
 	ID   string
 	At   topicadmin.Place
 	Code int32 // SUCCESS, or the reason why it is not yet on disk or on replicas
-	Took time.Duration
 }
 
 // Send sends one message to an existing topic. It is not retried.
@@ -155,8 +154,7 @@ func Send(ctx context.Context, a *admin.Conn, n *Note) (*Sent, error) {
 			properties = message.AppendProperty(properties, p.name, p.value)
 		}
 	}
-	start := time.Now()
-	m := &outgoing{born: start.UnixMilli(), properties: properties, body: n.Body}
+	m := &outgoing{born: time.Now().UnixMilli(), properties: properties, body: n.Body}
 	_, err = store(ctx, a, admin.Broker{Cluster: b.Cluster, Name: b.Name, Addr: b.Master()}, q, m)
 	if err != nil {
 		return nil, fmt.Errorf("send to topic %s: %w", n.Topic, err)
@@ -164,5 +162,5 @@ func Send(ctx context.Context, a *admin.Conn, n *Note) (*Sent, error) {
 	if m.firstID != "" {
 		a.Notice("the message is a duplicate of message %q, so topic %s has not stored it", m.firstID, n.Topic)
 	}
-	return &Sent{ID: cmp.Or(m.firstID, id), At: m.at, Code: m.code, Took: time.Since(start)}, nil
+	return &Sent{ID: cmp.Or(m.firstID, id), At: m.at, Code: m.code}, nil
 }

@@ -39,7 +39,6 @@ func NewEndpoint(memory *budget.Budget, kind string, log *slog.Logger) *Endpoint
 // Conn is an accepted connection with an account.
 type Conn struct {
 	net.Conn
-	endpoint  *Endpoint
 	account   *budget.Account
 	socket    syscall.RawConn // nil: the connection has none
 	read      atomic.Uint64   // bytes
@@ -61,7 +60,7 @@ type Conn struct {
 
 // Accept opens the account of a connection. Closing the result closes both.
 func (e *Endpoint) Accept(conn net.Conn) *Conn {
-	c := &Conn{Conn: conn, endpoint: e}
+	c := &Conn{Conn: conn}
 	if tcp := tcpOf(conn); tcp != nil {
 		c.socket, _ = tcp.SyscallConn() // fails only for an invalid connection
 	}

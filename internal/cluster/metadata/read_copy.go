@@ -30,6 +30,5 @@ func ReadCopy(fsys vfs.FS, dir string) (*Store, error) {
 		_, _, err := statefile.ReadJournal(fsys, path, func(_ int64, record []byte) { note(read(record)) })
 		note(err)
 	}
-	s.changes.Add(1)
 	return s, failed
 }

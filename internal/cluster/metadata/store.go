@@ -11,7 +11,6 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
@@ -48,8 +47,6 @@ const ownSource = "own-"
 type Store struct {
 	now func() time.Time
 	log *slog.Logger
-	// changes is the result of Revision.
-	changes atomic.Int64
 	// restoring is Options.Restoring.
 	restoring bool
 	// lost is true if Open has set damaged files aside.
@@ -132,10 +129,6 @@ func (s *Store) Close() error {
 	defer s.writing.Unlock()
 	return s.file.close()
 }
-
-// Revision returns a number that increases whenever an entry changes. It takes no lock. The number cannot be compared
-// with Entry.Revision.
-func (s *Store) Revision() int64 { return s.changes.Load() }
 
 // Shared reports whether the controllers decide the changes. It returns false for a server without a controller. In a
 // cluster, it returns false until all servers run a version that knows the metadata.
@@ -272,7 +265,6 @@ func (s *Store) apply(u *Update) {
 	before := s.table.entries
 	s.source = u.Source
 	s.table.update(u)
-	s.changes.Add(1)
 	for w := range s.watchers {
 		for _, e := range u.Entries {
 			w.add(e)

@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"log/slog"
 	"maps"
 	"slices"
 	"sync"
@@ -35,7 +34,6 @@ type Watcher struct {
 	history  *History
 	known    *KnownBrokers
 	Interval time.Duration
-	log      *slog.Logger
 	again    chan struct{} // begins a round
 	Resets   *resets
 	Jobs     *resend.Jobs // learns which dead letters were resent; may be nil
@@ -122,9 +120,10 @@ func (c counters) rated(name string) bool {
 	return slices.ContainsFunc(c[name], func(r reading) bool { return r.rated })
 }
 
-func NewWatcher(a *admin.Conn, h *History, known *KnownBrokers, interval time.Duration, log *slog.Logger) *Watcher {
+func NewWatcher(a *admin.Conn, h *History, known *KnownBrokers, interval time.Duration) *Watcher {
 	return &Watcher{
-		admin: a, history: h, known: known, Interval: interval, log: log, again: make(chan struct{}, 1), Resets: &resets{}, changes: 1, round: make(chan struct{}), clusters: map[string]*ClusterWatch{},
+		admin: a, history: h, known: known, Interval: interval, again: make(chan struct{}, 1), Resets: &resets{},
+		changes: 1, round: make(chan struct{}), clusters: map[string]*ClusterWatch{},
 	}
 }
 

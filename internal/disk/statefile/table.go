@@ -4,7 +4,6 @@
 package statefile
 
 import (
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -81,13 +80,6 @@ func (t *Table) Flush() error { return t.save(false) }
 
 // Complete is like Flush, but leaves the whole table in the state file, and no journal. It is called at a clean stop.
 func (t *Table) Complete() error { return t.save(true) }
-
-// Bytes returns the content of a complete state file, for a backup.
-func (t *Table) Bytes() ([]byte, error) {
-	var content bytes.Buffer
-	err := buffered(&content, t.o.Encode)
-	return content.Bytes(), err
-}
 
 func (t *Table) save(complete bool) error {
 	t.saving.Lock()

@@ -23,14 +23,6 @@ const headerSize = 76
 // InTail reports whether the byte at off is in memory.
 func (l *Log) InTail(off int64) bool { return l.tail.contains(off) }
 
-// TailStart returns the lowest offset in memory, or the end of the log if there is none.
-func (l *Log) TailStart() int64 {
-	if list := *l.tail.index.Load(); len(list) > 0 {
-		return list[0].base
-	}
-	return l.written.Load()
-}
-
 // readable reports whether readers may see the bytes [off, off+size) of the log.
 func (l *Log) readable(off int64, size int) bool {
 	return off >= l.first.Load() && size >= 0 && off <= l.confirmed.Load()-int64(size)

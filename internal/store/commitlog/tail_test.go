@@ -111,3 +111,11 @@ func TestCopyBuffer(t *testing.T) {
 		t.Errorf("the log has written %q to the buffer", got)
 	}
 }
+
+// TailStart returns the lowest offset in memory, or the end of the log if there is none.
+func (l *Log) TailStart() int64 {
+	if list := *l.tail.index.Load(); len(list) > 0 {
+		return list[0].base
+	}
+	return l.written.Load()
+}

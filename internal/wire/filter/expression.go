@@ -29,7 +29,6 @@ func (r Result) String() string { return resultNames[r] }
 
 // Expr is a compiled SQL92 expression. It is immutable and safe for concurrent use.
 type Expr struct {
-	source  string
 	cost    int
 	root    *node
 	names   []string          // distinct names of the properties
@@ -56,15 +55,12 @@ func parseExpression(source string, strict bool) (*Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	e := &Expr{source: source, cost: p.cost, root: root, names: p.names}
+	e := &Expr{cost: p.cost, root: root, names: p.names}
 	if len(e.names) > fewNames {
 		e.indexes = p.slots
 	}
 	return e, nil
 }
-
-// Source returns the source text.
-func (e *Expr) Source() string { return e.source }
 
 // Cost returns the number of conditions, at most MaxCost. The evaluation of a condition takes some nanoseconds, or up to
 // some microseconds for very long property values.

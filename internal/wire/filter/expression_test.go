@@ -4,8 +4,10 @@
 package filter
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -209,4 +211,19 @@ func TestMatchDoesNotAllocate(t *testing.T) {
 			t.Errorf("%s: %v allocations", source, n)
 		}
 	}
+}
+
+// equal reports whether two trees are equal.
+func (n *node) equal(o *node) bool {
+	if n == nil || o == nil {
+		return n == o
+	}
+	return n.op == o.op && n.slot == o.slot && n.constant.same(o.constant) && n.left.equal(o.left) && n.right.equal(o.right) &&
+		slices.EqualFunc(n.operands, o.operands, (*node).equal) &&
+		(n.in == nil) == (o.in == nil) && (n.in == nil || slices.Equal(n.in.list, o.in.list))
+}
+
+// same reports whether two values have the same kind and the same bits.
+func (v value) same(o value) bool {
+	return v.kind == o.kind && v.bits == o.bits && bytes.Equal(v.text, o.text)
 }

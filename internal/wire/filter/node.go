@@ -4,7 +4,6 @@
 package filter
 
 import (
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -202,14 +201,4 @@ func (v value) literal() string {
 		return quoteText(string(v.text))
 	}
 	return "NULL"
-}
-
-// equal reports whether two trees are equal.
-func (n *node) equal(o *node) bool {
-	if n == nil || o == nil {
-		return n == o
-	}
-	return n.op == o.op && n.slot == o.slot && n.constant.same(o.constant) && n.left.equal(o.left) && n.right.equal(o.right) &&
-		slices.EqualFunc(n.operands, o.operands, (*node).equal) &&
-		(n.in == nil) == (o.in == nil) && (n.in == nil || slices.Equal(n.in.list, o.in.list))
 }

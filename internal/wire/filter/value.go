@@ -60,11 +60,6 @@ func (v value) negated() value {
 	return integerValue(-v.integer())
 }
 
-// same reports whether two values have the same kind and the same bits.
-func (v value) same(o value) bool {
-	return v.kind == o.kind && v.bits == o.bits && bytes.Equal(v.text, o.text)
-}
-
 // compare converts two values that are not null to the same kind and compares them. comparable is false if the kinds are
 // incompatible, which means that the values are unequal. ok is false if a string cannot be converted.
 func compare(l, r value) (order int, comparable, ok bool) {

@@ -18,9 +18,9 @@ import (
 
 type constants struct {
 	Perm []struct {
-		Perm                                                       int32
-		Text                                                       string
-		Readable, Writable, Inherited, Valid, Accessible, Priority bool
+		Perm                                 int32
+		Text                                 string
+		Readable, Writable, Inherited, Valid bool
 	}
 	Version                   map[string]int32
 	CurrentVersion            int32
@@ -73,8 +73,8 @@ func TestPerm(t *testing.T) {
 		if got := protocol.PermText(p.Perm); got != p.Text {
 			t.Errorf("%d: %s, want %s", p.Perm, got, p.Text)
 		}
-		got := []bool{protocol.CanRead(p.Perm), protocol.CanWrite(p.Perm), protocol.CanInherit(p.Perm), protocol.ValidPerm(p.Perm), protocol.Accessible(p.Perm), protocol.HasPriority(p.Perm)}
-		if diff := cmp.Diff([]bool{p.Readable, p.Writable, p.Inherited, p.Valid, p.Accessible, p.Priority}, got); diff != "" {
+		got := []bool{protocol.CanRead(p.Perm), protocol.CanWrite(p.Perm), protocol.CanInherit(p.Perm), protocol.ValidPerm(p.Perm)}
+		if diff := cmp.Diff([]bool{p.Readable, p.Writable, p.Inherited, p.Valid}, got); diff != "" {
 			t.Errorf("%d: %s", p.Perm, diff)
 		}
 	}
@@ -112,10 +112,6 @@ func TestDataVersion(t *testing.T) {
 	}
 	if v.Equal(w) || !v.Equal(protocol.DataVersion{Timestamp: 1700000000000}) {
 		t.Error("equality")
-	}
-	ascending := []protocol.DataVersion{{9, 0, 9}, {1, 1, 5}, {2, 1, 1}, {2, 1, 2}, {0, 2, 0}}
-	if !slices.IsSortedFunc(ascending, protocol.DataVersion.Compare) {
-		t.Errorf("not ascending: %v", ascending)
 	}
 }
 

@@ -3,10 +3,7 @@
 
 package protocol
 
-import (
-	"cmp"
-	"time"
-)
+import "time"
 
 // DataVersion is the version of a broker's topics, groups or offsets. Two versions are equal only if all three numbers
 // are. RocketMQ 4.x has no StateVersion, which is then 0.
@@ -28,9 +25,3 @@ func (v *DataVersion) Advance(now time.Time, stateVersion int64) {
 
 // Equal reports whether v and o are the same version.
 func (v DataVersion) Equal(o DataVersion) bool { return v == o }
-
-// Compare returns -1 if v is older than o, 1 if it is newer and 0 if they are equal. It compares state version, counter
-// and time, in this order.
-func (v DataVersion) Compare(o DataVersion) int {
-	return cmp.Or(cmp.Compare(v.StateVersion, o.StateVersion), cmp.Compare(v.Counter, o.Counter), cmp.Compare(v.Timestamp, o.Timestamp))
-}

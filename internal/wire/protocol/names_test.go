@@ -98,15 +98,14 @@ func TestErrorTexts(t *testing.T) {
 func TestNamespaces(t *testing.T) {
 	t.Parallel()
 	type row struct {
-		Namespace, Name, Wrapped, Without, WithoutGiven, NamespaceOf, Bare string
+		Namespace, Name, Wrapped, Without, WithoutGiven, NamespaceOf string
 	}
 	for _, r := range golden[[]row](t, "namespaces.json") {
 		for what, got := range map[string][2]string{
-			"wrapped":                   {protocol.WrapNamespace(r.Namespace, r.Name), r.Wrapped},
-			"without":                   {protocol.WithoutNamespace(r.Name), r.Without},
-			"without the given":         {protocol.WithoutGivenNamespace(r.Namespace, r.Name), r.WithoutGiven},
-			"namespace":                 {protocol.NamespaceOf(r.Name), r.NamespaceOf},
-			"without retry or DLQ sign": {protocol.WithoutRetryAndDLQ(r.Name), r.Bare},
+			"wrapped":           {protocol.WrapNamespace(r.Namespace, r.Name), r.Wrapped},
+			"without":           {protocol.WithoutNamespace(r.Name), r.Without},
+			"without the given": {protocol.WithoutGivenNamespace(r.Namespace, r.Name), r.WithoutGiven},
+			"namespace":         {protocol.NamespaceOf(r.Name), r.NamespaceOf},
 		} {
 			if got[0] != got[1] {
 				t.Errorf("%q in %q: %s is %q, want %q", r.Name, r.Namespace, what, got[0], got[1])

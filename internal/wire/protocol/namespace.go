@@ -56,12 +56,6 @@ func NamespaceOf(name string) string {
 	return ""
 }
 
-// WithoutRetryAndDLQ removes the prefix of a retry or dead-letter topic.
-func WithoutRetryAndDLQ(name string) string {
-	_, bare := splitPrefix(name)
-	return bare
-}
-
 // IsSystemName reports whether name is a system topic or group. These have no namespace.
 func IsSystemName(name string) bool { return IsSystemTopic(name) || IsSystemGroup(name) }
 

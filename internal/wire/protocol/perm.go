@@ -22,12 +22,6 @@ func CanWrite(perm int32) bool { return perm&PermWrite != 0 }
 // CanInherit reports whether the topic is a template for topics that are created on first use.
 func CanInherit(perm int32) bool { return perm&PermInherit != 0 }
 
-// HasPriority reports whether the priority bit is set.
-func HasPriority(perm int32) bool { return perm&PermPriority != 0 }
-
-// Accessible reports whether reading or writing is permitted.
-func Accessible(perm int32) bool { return perm&PermReadWrite != 0 }
-
 // ValidPerm reports whether perm has only read, write and inherit bits.
 func ValidPerm(perm int32) bool { return perm >= 0 && perm < PermPriority }
 

@@ -135,13 +135,6 @@ func (h *SendRequest) encode(w header.Writer, names *[14]string) {
 	writeNotEmpty(w, names[13], h.BrokerName)
 }
 
-// V1 returns an encoder that writes long names.
-func (h *SendRequest) V1() header.Encoder { return (*sendRequestV1)(h) }
-
-type sendRequestV1 SendRequest
-
-func (h *sendRequestV1) EncodeFields(w header.Writer) { (*SendRequest)(h).encode(w, &sendNamesV1) }
-
 // SendResponse is the header of the response to all send requests. Clients need queue id and offset with SUCCESS and with the
 // codes of messages that are stored but not synced or replicated (10, 11, 12). With other codes only Region and TraceOn
 // are set.

@@ -79,7 +79,7 @@ func TestDecodeCapturedRequests(t *testing.T) {
 		case SendMessage:
 			h := new(SendRequest)
 			err = h.DecodeV1(fieldsOf(x.Ext))
-			again = h.V1()
+			again = (*sendRequestV1)(h)
 		default:
 			h := new(SendRequest)
 			again, err = h, h.DecodeV2(fieldsOf(x.Ext))
@@ -243,3 +243,8 @@ func BenchmarkPullRequestDecode(b *testing.B) {
 		}
 	}
 }
+
+// sendRequestV1 writes long names.
+type sendRequestV1 SendRequest
+
+func (h *sendRequestV1) EncodeFields(w header.Writer) { (*SendRequest)(h).encode(w, &sendNamesV1) }

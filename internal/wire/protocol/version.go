@@ -12,8 +12,6 @@ const (
 	V3_0_11        int32 = 37  // since: the body of REGISTER_BROKER is a RegisterBrokerBody
 	V3_1_8Snapshot int32 = 62  // since: clients handle 307 (running info) and 309 (consume directly)
 	V3_4_9         int32 = 121 // since: maxReconsumeTimes of the request is used
-	V4_1_0Snapshot int32 = 232 // before: brokers do not support SQL92 expressions
-	V4_9_3         int32 = 399 // until: the signature does not cover _UNIQUE_KEY_QUERY
 	V4_9_4         int32 = 401 // since: routes are standard JSON
 	V5_0_0         int32 = 413 // since: compressed registrations contain queue mappings
 	V5_1_3         int32 = 439 // since: Java handles POP retries that name their original topic

@@ -57,7 +57,7 @@ func TestStatsEndWithTheirClient(t *testing.T) {
 				Store: store, Topics: v.Topics, Groups: v.Groups, Members: v.Members, Offsets: v.Offsets, Pop: v.Pop, Lite: v.Lite,
 				Light: v.Light, Backlog: v.Backlog, Locks: v.Locks, Divider: v.Divider, Readers: v.Readers, SkipRemoved: v.SkipRemoved,
 			}
-			h := &admin.StatsHandler{Config: r.Probe().Config, Topics: r.Probe().Topics, Groups: r.Probe().Groups, Progress: &view, Store: store, Stats: r.Probe().Stats}
+			h := &admin.StatsHandler{Config: r.Probe().Config, Topics: r.Probe().Topics, Progress: &view, Store: store, Stats: r.Probe().Stats}
 			ended := make(chan struct{})
 			serve := func(handle router.HandlerFunc) router.HandlerFunc {
 				return func(x *remoting.Exchange) (*remoting.Command, error) {

@@ -15,7 +15,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/broker/handler"
 	"github.com/goddard-mq/goddard/internal/broker/replica/role"
-	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/lossguard"
@@ -33,7 +32,6 @@ type GroupHandler struct {
 	Config  *config.Live[brokerconfig.Config]
 	Groups  *group.Table
 	Topics  *topic.Table
-	State   *state.State
 	Role    *role.Role
 	Sharing *Sharing
 	InUse   func(group string) bool           // it has members or offsets

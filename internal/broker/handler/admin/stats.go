@@ -18,7 +18,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/broker/handler"
 	"github.com/goddard-mq/goddard/internal/broker/produce/dedup"
-	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/stats"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/broker/view/brokermetrics"
@@ -43,7 +42,6 @@ type StatsHandler struct {
 	Progress *groupview.View
 	Config   *config.Live[brokerconfig.Config]
 	Topics   *topic.Table
-	Groups   *group.Table
 	Store    statsStore
 	Stats    *stats.Set
 	Windows  *dedup.Windows

@@ -19,7 +19,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/replica/metasync"
 	"github.com/goddard-mq/goddard/internal/broker/replica/registration"
 	"github.com/goddard-mq/goddard/internal/broker/replica/role"
-	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/table/namespacelimit"
 	"github.com/goddard-mq/goddard/internal/broker/table/nametable"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
@@ -38,7 +37,6 @@ type TopicHandler struct {
 
 	Config *config.Live[brokerconfig.Config]
 	Topics *topic.Table
-	State  *state.State
 	Role   *role.Role
 	Limits *namespacelimit.Limiter
 	Guard  *lossguard.Guard

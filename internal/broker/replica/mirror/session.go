@@ -63,7 +63,7 @@ func (f *Follower) runSession(ctx context.Context) error {
 	}
 	defer disconnect()
 	s := &session{
-		f: f, link: Link{Logger: f.d.Logger, Group: f.d.Group, Addr: addr, Store: f.m.Store, FileSize: f.d.FileSize, Call: call},
+		f: f, link: Link{Group: f.d.Group, Addr: addr, FileSize: f.d.FileSize, Call: call},
 		asks: make(chan chan struct{}, 8), wake: make(chan struct{}, 1), ended: make(chan struct{}),
 	}
 	defer close(s.ended)

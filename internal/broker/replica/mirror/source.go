@@ -6,10 +6,8 @@ package mirror
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
@@ -56,15 +54,12 @@ var (
 
 // Link is a connection to the master of a source.
 type Link struct {
-	Logger *slog.Logger
 	// Group is the brokerName of the mirrored group.
 	Group string
 	// Addr is the address of the master.
 	Addr string
 	// Settings holds the master's settings, as returned by GET_BROKER_CONFIG.
 	Settings map[string]string
-	// Store is the store of the mirror. A Source may only read from it.
-	Store *store.Store
 	// FileSize is the size of each file of the log, in bytes. It is the same at the source and at the mirror.
 	FileSize int64
 	// Call sends a signed request to the master, and returns the response, whatever its code is. It may be called

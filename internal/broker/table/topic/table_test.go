@@ -383,7 +383,10 @@ func TestReopen(t *testing.T) {
 			}
 			again := open(t, options(t, dir))
 			version2, all2 := again.All()
-			if d := cmp.Diff(all, all2, cmpopts.IgnoreUnexported(Config{})); d != "" || version2.Compare(version) < 0 {
+			older := slices.Compare(
+				[]int64{version2.StateVersion, version2.Counter, version2.Timestamp},
+				[]int64{version.StateVersion, version.Counter, version.Timestamp}) < 0
+			if d := cmp.Diff(all, all2, cmpopts.IgnoreUnexported(Config{})); d != "" || older {
 				t.Fatalf("versions %v and %v\n%s", version, version2, d)
 			}
 		})
