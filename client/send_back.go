@@ -29,8 +29,7 @@ func (c *Consumer) maxRetries() *int32 {
 	if c.cfg.maxAttempts == 0 {
 		return nil
 	}
-	n := int32(c.cfg.maxAttempts - 1)
-	return &n
+	return new(int32(c.cfg.maxAttempts - 1))
 }
 
 // sendBack asks the broker to deliver a failed message again later. If that request fails, the consumer itself sends a

@@ -6,6 +6,7 @@ package config
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -105,10 +106,7 @@ func MeantProtection(variable KV) string {
 }
 
 func unknownVariable(name string, byName map[string]string, reserved []string) string {
-	names := slices.Clone(reserved)
-	for n := range byName {
-		names = append(names, n)
-	}
+	names := slices.AppendSeq(slices.Clone(reserved), maps.Keys(byName))
 	// The prefix is the same in all and would make all names similar.
 	for i := range names {
 		names[i] = strings.TrimPrefix(names[i], EnvPrefix)

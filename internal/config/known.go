@@ -5,6 +5,7 @@ package config
 
 import (
 	_ "embed"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -108,10 +109,7 @@ func Distance(a, b string) int { return edlib.OSADamerauLevenshteinDistance(a, b
 
 // allNames returns the keys that a user may have meant: those of the Configs and those of RocketMQ.
 func allNames(keys map[string]bool) []string {
-	names := make([]string, 0, 1024)
-	for key := range keys {
-		names = append(names, key)
-	}
+	names := slices.Collect(maps.Keys(keys))
 	for key := range knownKeys() {
 		if !keys[key] {
 			names = append(names, key)

@@ -4,6 +4,7 @@
 package controller
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -35,11 +36,7 @@ func newHolders(v *view) *holders { return &holders{view: v, byID: map[uint64]ho
 
 // noteHolderLocked stores the groups of ControllerJoinRequest.Groups or ControllerJoinResponse.Groups.
 func (hs *holders) noteHolderLocked(now time.Time, id uint64, groups string) {
-	for other, h := range hs.byID {
-		if !hs.isPresentLocked(now, other, h) {
-			delete(hs.byID, other)
-		}
-	}
+	maps.DeleteFunc(hs.byID, func(other uint64, h holder) bool { return !hs.isPresentLocked(now, other, h) })
 	if _, known := hs.byID[id]; groups != "" && len(groups) <= maxRequest && (known || len(hs.byID) < 2*maxNodes) {
 		hs.byID[id] = holder{strings.Split(groups, ";"), now}
 	}

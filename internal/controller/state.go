@@ -350,10 +350,7 @@ func (s *State) check() error {
 		len(s.Removed) > maxRemoved || len(s.Released) > maxReleased {
 		return errors.New("it has too many brokers, groups or servers")
 	}
-	if err := s.Placement.check(); err != nil {
-		return err
-	}
-	return nil
+	return s.Placement.check()
 }
 
 // hasRoom returns an error if one more broker would exceed maxReplicas.

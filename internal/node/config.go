@@ -118,12 +118,10 @@ type Changes struct {
 func Defaults(nameServer, withBroker bool) Config {
 	var c Config
 	if nameServer {
-		defaults := nameserver.DefaultConfig()
-		c.NameServer = &defaults
+		c.NameServer = new(nameserver.DefaultConfig())
 	}
 	if withBroker {
-		defaults := broker.DefaultConfig()
-		c.Broker = &defaults
+		c.Broker = new(broker.DefaultConfig())
 	}
 	return c
 }

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -148,12 +149,7 @@ func (c *consumer) run(ctx context.Context) error {
 }
 
 func (c *consumer) finished() bool {
-	for _, q := range c.queues {
-		if !q.done {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(c.queues, func(q *queue) bool { return !q.done })
 }
 
 // session pulls through one connection until ctx is cancelled, the connection

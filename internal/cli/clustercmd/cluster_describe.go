@@ -311,8 +311,7 @@ func printNodes(cmd *cobra.Command, format, head string, facts *findings.Facts, 
 		line := nodeLineOf(&infos[i], masters)
 		line.LowestFormat, line.Impaired, line.OtherKey = lowest, impairmentAt[line.Addr], otherKey[line.Addr]
 		if inSync != nil {
-			in := inSync[line.Addr]
-			line.InSync = &in
+			line.InSync = new(inSync[line.Addr])
 		}
 		if format == "json" {
 			if err := render.PrintJSON(cmd.OutOrStdout(), line); err != nil {

@@ -127,5 +127,3 @@ func (v *verifier) add(f Finding) {
 	}
 	v.r.Findings = append(v.r.Findings, f)
 }
-
-func ptr[T any](v T) *T { return &v }

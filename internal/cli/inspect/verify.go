@@ -227,7 +227,7 @@ func (v *verifier) checkMark(path string) {
 		offset int64
 	}{{"the queues contain the log", m.Dispatched}, {"the log is durable", m.Flushed}} {
 		if at.offset > end {
-			v.add(Finding{Severity: Damaged, Part: PartCheckpoint, File: path, Offset: m.Offset, Physical: ptr(at.offset),
+			v.add(Finding{Severity: Damaged, Part: PartCheckpoint, File: path, Offset: m.Offset, Physical: new(at.offset),
 				What:   fmt.Sprintf("according to it %s up to %d, but the log files end at %d", at.name, at.offset, end),
 				Remedy: "files at the end of the log are missing: restore them from a backup"})
 			return

@@ -209,7 +209,7 @@ func (v *verifier) reportMissing() {
 	if x.missing == 0 {
 		return
 	}
-	f := Finding{Severity: Derived, Part: PartIndex, File: v.o.Store.path(indexName), Physical: ptr(x.missingFrom), Count: x.missing,
+	f := Finding{Severity: Derived, Part: PartIndex, File: v.o.Store.path(indexName), Physical: new(x.missingFrom), Count: x.missing,
 		What:   fmt.Sprintf("messages from %d to %d are missing, or have only some of their keys", x.missingFrom, x.missingTo),
 		Remedy: remedyRebuild}
 	if x.missingFrom >= v.indexedFrom() {

@@ -157,12 +157,12 @@ func (v *verifier) invalid(p *Piece) error {
 // fileFollows reports whether a later log file than the one that contains off begins with a valid record.
 func (v *verifier) fileFollows(off int64) (bool, error) {
 	if v.lastGood == nil {
-		v.lastGood = ptr(int64(-1))
+		v.lastGood = new(int64(-1))
 		for _, f := range slices.Backward(v.log.Files) {
 			var r message.Record
 			var err error
 			if v.record, err = v.log.Record(f.Start, &r, v.record); err == nil {
-				v.lastGood = ptr(f.Start)
+				v.lastGood = new(f.Start)
 				break
 			} else if !isNoRecord(err) {
 				return false, err
@@ -236,12 +236,12 @@ func (p *Piece) fault() string {
 
 // addPiece adds a finding about a part of the log.
 func (v *verifier) addPiece(s Severity, p *Piece, what, remedy string) {
-	f := Finding{Severity: s, Part: PartLog, File: p.Path(), Offset: p.InFile(), Physical: ptr(p.Offset), What: what, Remedy: remedy}
+	f := Finding{Severity: s, Part: PartLog, File: p.Path(), Offset: p.InFile(), Physical: new(p.Offset), What: what, Remedy: remedy}
 	if f.File == "" {
 		f.File = v.o.Store.LogDirs[0]
 	}
 	if r := p.Record; r != nil && p.Kind == RecordPiece {
-		f.Topic, f.Queue, f.QueueOffset = string(r.Topic), ptr(r.QueueID), ptr(r.QueueOffset)
+		f.Topic, f.Queue, f.QueueOffset = string(r.Topic), new(r.QueueID), new(r.QueueOffset)
 	}
 	v.add(f)
 }
@@ -281,11 +281,11 @@ func (v *verifier) logSizes() error {
 		if err != nil {
 			return err
 		}
-		found := Finding{Severity: Damaged, Part: PartLog, File: f.Path, Offset: f.Size, Physical: ptr(f.end()),
+		found := Finding{Severity: Damaged, Part: PartLog, File: f.Path, Offset: f.Size, Physical: new(f.end()),
 			What: fmt.Sprintf("it has %d bytes, others have %d: a broker does not start with it", f.Size, size), Remedy: remedyFile}
 		switch {
 		case f.Start%size != 0:
-			found.Offset, found.Physical = 0, ptr(f.Start)
+			found.Offset, found.Physical = 0, new(f.Start)
 			found.What = fmt.Sprintf("the name is not a multiple of %d, the size of the others: a broker does not start with it", size)
 		case f.Size < size && !used:
 			found.Severity, found.What, found.Remedy = Note, fmt.Sprintf("it has %d bytes, others have %d", f.Size, size), "the next start extends it"

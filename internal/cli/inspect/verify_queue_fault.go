@@ -147,7 +147,7 @@ func (h *repairedFaults) add(v *verifier, c *queueCheck, f *unitFault) {
 	if h.queues == 0 {
 		path, at := c.q.position(f.from)
 		h.first = v.queueFinding(c, Note, path, at, f.from, v.describeFault(c, f))
-		h.first.Remedy, h.first.Physical = remedyStart, ptr(f.physical)
+		h.first.Remedy, h.first.Physical = remedyStart, new(f.physical)
 	}
 	if h.last != c {
 		h.last = c
@@ -208,7 +208,7 @@ func (v *verifier) addFaultFinding(c *queueCheck, s Severity, f *unitFault) {
 	finding := v.queueFinding(c, s, path, at, f.from, v.describeFault(c, f))
 	finding.Count = f.to - f.from
 	if f.physical != math.MaxInt64 {
-		finding.Physical = ptr(f.physical)
+		finding.Physical = new(f.physical)
 	}
 	switch {
 	case f.kind == faultDamagedLog:
@@ -221,9 +221,9 @@ func (v *verifier) addFaultFinding(c *queueCheck, s Severity, f *unitFault) {
 
 // queueFinding returns a finding about unit n. If it is derived, the queue must be rebuilt.
 func (v *verifier) queueFinding(c *queueCheck, s Severity, path string, at, n int64, what string) Finding {
-	f := Finding{Severity: s, Part: PartQueue, File: path, Offset: at, What: what, Topic: c.q.Topic, Queue: ptr(c.q.ID)}
+	f := Finding{Severity: s, Part: PartQueue, File: path, Offset: at, What: what, Topic: c.q.Topic, Queue: new(c.q.ID)}
 	if !c.q.Batch() {
-		f.QueueOffset = ptr(n)
+		f.QueueOffset = new(n)
 	}
 	if s == Derived {
 		f.Remedy = remedyRebuild

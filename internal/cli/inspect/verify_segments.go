@@ -99,7 +99,7 @@ func (c *segmentCheck) checkFile(path string, r segmentfile.Reader) error {
 				What: "messages that are no longer wanted are damaged: " + err.Error()})
 		default:
 			v.add(Finding{Severity: Damaged, Part: PartSegments, File: path, Offset: b.At.Offset, What: err.Error(), Remedy: remedyFetch,
-				Topic: o.Topic, Queue: ptr(o.Queue), QueueOffset: ptr(b.Run.First), Count: b.Run.Next - b.Run.First})
+				Topic: o.Topic, Queue: new(o.Queue), QueueOffset: new(b.Run.First), Count: b.Run.Next - b.Run.First})
 		}
 		if err := v.ctx.Err(); err != nil {
 			return err
@@ -147,7 +147,7 @@ func (c *segmentCheck) checkRange(dir string, r segmentfile.Range) {
 	for _, run := range append(runs, recordblocks.Run{First: end, Next: end}) {
 		if to := min(run.First, end); at < to {
 			c.v.add(Finding{Severity: Damaged, Part: PartSegments, File: dir, What: "no segment has these wanted messages", Remedy: remedyFetch,
-				Topic: r.Topic, Queue: ptr(r.Queue), QueueOffset: ptr(at), Count: to - at})
+				Topic: r.Topic, Queue: new(r.Queue), QueueOffset: new(at), Count: to - at})
 		}
 		at = max(at, run.Next)
 	}

@@ -128,7 +128,7 @@ func (v *verifier) checkOffset(s *StateFile, who, topic string, id int32, offset
 	if offset <= end || c == nil && v.unknown(topic) {
 		return
 	}
-	f := Finding{Severity: Damaged, Part: PartState, File: s.Used, Topic: topic, Queue: ptr(id), QueueOffset: ptr(offset),
+	f := Finding{Severity: Damaged, Part: PartState, File: s.Used, Topic: topic, Queue: new(id), QueueOffset: new(offset),
 		What:   fmt.Sprintf("%s is at offset %d of queue %d of topic %s, which ends at %d", who, offset, id, topic, end),
 		Remedy: "messages at the end of the queue are lost; reset the offset of the group after starting the broker, or it may skip new messages"}
 	if v.crashed {

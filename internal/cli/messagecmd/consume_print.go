@@ -101,8 +101,7 @@ func MessageLine(m *client.Received) ReceivedLine {
 		BornAt: render.JSONTime(m.BornAt), StoredAt: render.JSONTime(m.StoredAt), BornHost: render.HostText(m.BornHost),
 	}
 	if utf8.Valid(m.Body) {
-		body := string(m.Body)
-		line.Body = &body
+		line.Body = new(string(m.Body))
 	} else {
 		line.BodyBase64 = m.Body
 	}

@@ -56,8 +56,7 @@ func StoredLineOf(m *messageadmin.Stored) StoredLine {
 		body, line.Fault = m.Body, err.Error()
 	}
 	if utf8.Valid(body) {
-		text := string(body)
-		line.Body = &text
+		line.Body = new(string(body))
 	} else {
 		line.BodyBase64 = body
 	}

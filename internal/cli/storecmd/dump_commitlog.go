@@ -259,8 +259,7 @@ func (d *logDump) recordLine(p *inspect.Piece) RecordLine {
 		line.Faults = append(slices.Clone(line.Faults), err.Error())
 	}
 	if utf8.Valid(body) {
-		text := string(body)
-		line.Body = &text
+		line.Body = new(string(body))
 	} else {
 		line.BodyBase64 = body
 	}

@@ -88,12 +88,7 @@ func (v pageData) ExportURL() *url.URL {
 
 // Is reports whether the page belongs to an entry of the menu.
 func (v pageData) Is(names ...string) bool {
-	for _, name := range names {
-		if v.Page == name {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(names, v.Page)
 }
 
 // MessagesURL returns the address of the search for messages.

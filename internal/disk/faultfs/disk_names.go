@@ -5,8 +5,9 @@ package faultfs
 
 import (
 	"io/fs"
+	"maps"
 	"path/filepath"
-	"sort"
+	"slices"
 	"strings"
 	"time"
 )
@@ -27,19 +28,12 @@ type nameOp struct {
 }
 
 func sortedKeys[V any](m map[string]V) []string {
-	keys := make([]string, 0, len(m))
-	for k := range m {
-		keys = append(keys, k)
-	}
-	sort.Strings(keys)
-	return keys
+	return slices.Sorted(maps.Keys(m))
 }
 
 func (t *tree) clone() *tree {
 	c := newTree()
-	for k, v := range t.files {
-		c.files[k] = v
-	}
+	maps.Copy(c.files, t.files)
 	for k := range t.dirs {
 		c.dirs[k] = true
 	}

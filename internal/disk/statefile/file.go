@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/text/textfile"
@@ -117,12 +118,7 @@ func loadFile(fsys vfs.FS, path string, decode func([]byte) error) error {
 }
 
 func blank(b []byte) bool {
-	for _, c := range b {
-		if c != 0 {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(b, func(c byte) bool { return c != 0 })
 }
 
 // Write replaces the state file at path and keeps the old one as its backup, <file>.bak. If it returns nil, the new content

@@ -4,6 +4,7 @@
 package assign
 
 import (
+	"maps"
 	"slices"
 	"strings"
 )
@@ -79,21 +80,12 @@ func (n MachineRoomNearby) Assign(self string, queues []Queue, members []string)
 	}
 	own := n.RoomOfMember(self)
 	assigned := n.Inner.Assign(self, byRoom[own], membersIn[own])
-	for _, room := range sortedKeys(byRoom) {
+	for _, room := range slices.Sorted(maps.Keys(byRoom)) {
 		if len(membersIn[room]) == 0 {
 			assigned = append(assigned, n.Inner.Assign(self, byRoom[room], members)...)
 		}
 	}
 	return assigned
-}
-
-func sortedKeys(m map[string][]Queue) []string {
-	keys := make([]string, 0, len(m))
-	for k := range m {
-		keys = append(keys, k)
-	}
-	slices.Sort(keys)
-	return keys
 }
 
 var (

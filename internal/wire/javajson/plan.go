@@ -201,10 +201,5 @@ var withoutDashes = strings.NewReplacer("_", "", "-", "")
 func fold(name string) string { return strings.ToLower(withoutDashes.Replace(name)) }
 
 func hasOption(options, option string) bool {
-	for o := range strings.SplitSeq(options, ",") {
-		if o == option {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(strings.Split(options, ","), option)
 }

@@ -3,6 +3,8 @@
 
 package protocol
 
+import "slices"
+
 // ClusterState is the body, in JSON, of the response to CONTROLLER_GET_CLUSTER_STATE (900200, Goddard only). Each controller answers with what
 // it knows itself, so that tools can explain why there is no leader.
 type ClusterState struct {
@@ -64,10 +66,5 @@ type BrokerState struct {
 
 // HasMaster reports whether the master of the group runs.
 func (g *GroupState) HasMaster() bool {
-	for _, b := range g.Brokers {
-		if b.Master && b.Runs {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(g.Brokers, func(b BrokerState) bool { return b.Master && b.Runs })
 }

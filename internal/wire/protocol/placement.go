@@ -98,12 +98,7 @@ func (g *PlacedGroup) On(server string) *PlacedReplica {
 
 // Moving reports whether replicas of the group are still to be added or removed.
 func (g *PlacedGroup) Moving() bool {
-	for _, r := range g.Replicas {
-		if r.Move != "" {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(g.Replicas, func(r PlacedReplica) bool { return r.Move != "" })
 }
 
 // Master returns the master of the group if it runs, or nil.

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"strconv"
 	"strings"
 
@@ -83,11 +84,7 @@ func (w *TopicConfigWrapper) fillNames() {
 			c.TopicName = name
 		}
 	}
-	for name, m := range w.TopicQueueMappingInfoMap {
-		if m == nil {
-			delete(w.TopicQueueMappingInfoMap, name)
-		}
-	}
+	maps.DeleteFunc(w.TopicQueueMappingInfoMap, func(_ string, m *TopicQueueMappingInfo) bool { return m == nil })
 }
 
 // isZlib reports whether b begins with the header of a zlib stream (RFC 1950: deflate, and a multiple of 31).

@@ -4,7 +4,9 @@
 package pop
 
 import (
+	"maps"
 	"math"
+	"slices"
 
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -90,9 +92,7 @@ func (s *Service) queuesOfTopic(topic string) (queues []*queue) {
 	defer s.unlock()
 	for group := range s.table.groups {
 		if sub := s.table.subscriptions[name{group, topic}]; sub != nil {
-			for _, q := range sub.queues {
-				queues = append(queues, q)
-			}
+			queues = slices.AppendSeq(queues, maps.Values(sub.queues))
 		}
 	}
 	return queues

@@ -4,6 +4,7 @@
 package redelivery
 
 import (
+	"maps"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/store"
@@ -119,11 +120,7 @@ func (q *Requests) end(id RequestID, now, until time.Time) (duplicates []Reply) 
 // shrinkLocked forgets the copies that may be gone. If too many are left it forgets some of them too: duplicates of their
 // requests are then not detected.
 func (q *Requests) shrinkLocked(now time.Time) {
-	for id, until := range q.stored {
-		if !until.After(now) {
-			delete(q.stored, id)
-		}
-	}
+	maps.DeleteFunc(q.stored, func(_ RequestID, until time.Time) bool { return !until.After(now) })
 	if len(q.stored) <= maxStored/4*3 {
 		return
 	}

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -180,8 +181,7 @@ func registerRequest(cfg *Config, broker *Broker, content *protocol.RegisterBrok
 		MappedAddr: broker.mapped(), Namespaces: broker.Namespaces,
 	}
 	if cfg.ActingMaster {
-		ms := cfg.NotActive.Milliseconds()
-		req.HeartbeatTimeoutMillis = &ms
+		req.HeartbeatTimeoutMillis = new(cfg.NotActive.Milliseconds())
 	}
 	return &remoting.Command{Code: protocol.RegisterBroker, Header: header.Of(req), Body: body}
 }
@@ -234,10 +234,7 @@ func (r *Registrar) setOrdered(body []byte) {
 		r.Logger.Warn("cannot decode the ordered-topic configuration of a name server, ignoring it", "err", err)
 		return
 	}
-	names := make([]string, 0, len(order.Table))
-	for name := range order.Table {
-		names = append(names, name)
-	}
+	names := slices.Collect(maps.Keys(order.Table))
 	if err := r.Topics.SetOrder(names); err != nil {
 		r.Logger.Error("cannot save which topics are ordered: the setting is lost at the next start", "err", err)
 	}

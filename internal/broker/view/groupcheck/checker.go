@@ -150,11 +150,7 @@ func (c *Checker) Check(now time.Time) {
 	} else {
 		p.now, c.heads = time.Time{}, nil
 	}
-	for name, s := range c.groups {
-		if s.round != c.round {
-			delete(c.groups, name)
-		}
-	}
+	maps.DeleteFunc(c.groups, func(_ string, s *groupState) bool { return s.round != c.round })
 	c.waits = p.parentWaits
 	c.publish(p)
 }

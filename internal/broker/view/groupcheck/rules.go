@@ -5,6 +5,7 @@ package groupcheck
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -81,11 +82,7 @@ func (p *pass) checkGroup(g *Group) {
 	p.checkInFlight(g, s)
 	p.checkMembers(g, s)
 	p.checkTrends(g, s, len(p.found) > faultsBefore)
-	for name, t := range s.topics {
-		if t.round != p.round {
-			delete(s.topics, name)
-		}
-	}
+	maps.DeleteFunc(s.topics, func(_ string, t *topicState) bool { return t.round != p.round })
 }
 
 // addFrom records the faults that another part of the broker has found. faults may be nil.
