@@ -32,7 +32,8 @@ func ReadKey(path string) (*Key, error) {
 		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
 	}
 	if text = bytes.TrimSpace(text); len(text) < minKey {
-		return nil, fmt.Errorf("the key in %s has %d characters, and needs at least %d: create one with 'goddard key create FILE'", path, len(text), minKey)
+		return nil, fmt.Errorf("the key in %s has %d characters, and needs at least %d: create one with 'goddard key create FILE'",
+			path, len(text), minKey)
 	}
 	return &Key{text}, nil
 }

@@ -152,7 +152,8 @@ func (b *Broker) liteRoutes() []router.Route {
 // withMirror adds the route for mirrors of this broker, and restricts all routes if the broker is a mirror itself.
 func (b *Broker) withMirror(d *Deps, routes []router.Route) []router.Route {
 	provider := &mirror.Provider{
-		Store: b.store, Format: b.format, Tier: b.tier.Tier, Metadata: d.Metadata, Gate: b.gate, Unshared: b.sharing.Settings.Unshared, KeyValues: d.KeyValues,
+		Store: b.store, Format: b.format, Tier: b.tier.Tier, Metadata: d.Metadata, Gate: b.gate,
+		Unshared: b.sharing.Settings.Unshared, KeyValues: d.KeyValues,
 		Leads: func() bool { return b.role.Leads() && !b.role.Settling() && b.role.Isolation() == nil },
 	}
 	routes = append(routes, router.Route{

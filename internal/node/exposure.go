@@ -72,7 +72,8 @@ func (c *Config) AccessNotices() []string {
 	case a.Guard.LogOnly:
 		notices = append(notices, "access control is in log-only mode: everybody is served, and 'goddard acl refusals' lists who would be refused")
 	case b != nil && !keyed && !c.closesReplication() && beyondLoopback(cmp.Or(b.Identity.HABind, b.Identity.Bind)):
-		notices = append(notices, "the replication port is open to the network: whoever reaches it can copy all messages; --cluster-key-file protects it")
+		notices = append(notices, "the replication port is open to the network: "+
+			"whoever reaches it can copy all messages; --cluster-key-file protects it")
 	}
 	return notices
 }

@@ -22,7 +22,8 @@ func UpgradeOf(ctx context.Context, a *admin.Conn, brokers []admin.Broker) (all 
 		req := &remoting.Command{Code: protocol.GetUpgrade}
 		body, err := admin.Fetch[protocol.UpgradeStatus](ctx, a, b.Addr, req, "the state of the upgrade of "+b.String())
 		if protocol.HasCode(err, protocol.RequestCodeNotSupported) {
-			return &protocol.UpgradeStatus{Finished: dataformat.Reversible, Blockers: []protocol.UpgradeBlocker{{Step: "upgrade " + b.Addr, Older: true}}}, nil
+			older := protocol.UpgradeBlocker{Step: "upgrade " + b.Addr, Older: true}
+			return &protocol.UpgradeStatus{Finished: dataformat.Reversible, Blockers: []protocol.UpgradeBlocker{older}}, nil
 		}
 		return body, err
 	})

@@ -400,7 +400,9 @@ func setOffsetsAt(ctx context.Context, a *admin.Conn, b admin.Broker, plan *Offs
 	}
 	for _, c := range changes {
 		if settings["useServerSideResetOffset"] == "true" {
-			_, err = resetAt(ctx, a, b, &protocol.ResetOffsetHeader{Topic: c.Topic, Group: plan.Group, IsForce: true, QueueID: &c.QueueID, Offset: &c.To, Notify: plan.notify}, nil)
+			_, err = resetAt(ctx, a, b, &protocol.ResetOffsetHeader{
+				Topic: c.Topic, Group: plan.Group, IsForce: true, QueueID: &c.QueueID, Offset: &c.To, Notify: plan.notify,
+			}, nil)
 		} else {
 			err = Commit(ctx, a, b, plan.Group, c.Topic, c.QueueID, c.To)
 		}

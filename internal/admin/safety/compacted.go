@@ -20,7 +20,9 @@ func compacted(topic string, before, after Configs) (warnings Warnings) {
 		case after[broker].ReadQueueNums < old.ReadQueueNums:
 			return Warnings{{LastValues, Say("topic %s is compacted, and nobody could read the values in the removed queues", topic)}}
 		case len(writableQueues(before)) > 0 && len(writableQueues(after)) > 0 && !maps.Equal(writableQueues(before), writableQueues(after)):
-			warnings = Warnings{{Order, Say("topic %s is compacted, and a key that goes to another queue keeps its old value in the present one", topic)}}
+			warnings = Warnings{{Order, Say(
+				"topic %s is compacted, and a key that goes to another queue keeps its old value in the present one",
+				topic)}}
 		}
 	}
 	return warnings

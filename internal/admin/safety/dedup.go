@@ -23,7 +23,8 @@ func duplicates(topic string, before, after Configs) Warnings {
 	text := Say("topic %s is on %d broker groups, and each has its own deduplication window", topic, len(groups)).
 		and(Say(". A message is stored twice if it is repeated at another group, as Java's remoting producers do. gRPC clients and Goddard's Go client keep to one group"))
 	if !maps.EqualFunc(before, after, sameHomes) {
-		text = text.and(Say(", but earlier messages can be at another one: for %s after this change, their duplicates can pass too", protocol.DedupWindowText(window.Window)))
+		text = text.and(Say(", but earlier messages can be at another one: for %s after this change, their duplicates can pass too",
+			protocol.DedupWindowText(window.Window)))
 	}
 	if other := slices.DeleteFunc(groups, func(name string) bool { return protocol.DedupOf(after[name].Attributes) == window }); len(other) > 0 {
 		text = text.and(Say(". The window is missing or different at %s", strings.Join(other, ", ")))

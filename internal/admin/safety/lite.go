@@ -18,7 +18,9 @@ func (c *Checker) lite(before, changed Configs) Warnings {
 			}
 		}
 		if len(without) > 0 {
-			return Warnings{{NoLite, Say("messages for the lite topics of %s are refused at %s: restart with enableLmq=true and enableMultiDispatch=true", cfg.TopicName, strings.Join(without, ", "))}}
+			return Warnings{{NoLite, Say(
+				"messages for the lite topics of %s are refused at %s: restart with enableLmq=true and enableMultiDispatch=true",
+				cfg.TopicName, strings.Join(without, ", "))}}
 		}
 	}
 	return nil

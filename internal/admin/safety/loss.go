@@ -73,7 +73,9 @@ func (c *Costs) With(known Warnings) Warnings {
 		case l.Limit == protocol.LimitTransactions:
 			all = append(all, Warning{Transactions, Say("all regular checks of an undecided transaction together take only %s", l.To)})
 		case l.Limit == protocol.LimitLite:
-			all = append(all, Warning{LiteExpiry, Say("topic %s: a lite topic is deleted after %s without a new message, whether or not it was consumed", l.Topic, l.To)})
+			all = append(all, Warning{LiteExpiry, Say(
+				"topic %s: a lite topic is deleted after %s without a new message, whether or not it was consumed",
+				l.Topic, l.To)})
 		case l.Limit == protocol.LimitTime && all.First(Retention) == nil:
 			all = append(all, Warning{Retention, Say("brokers delete messages that are older than %s, whether or not they were consumed", l.To)})
 		}
@@ -98,7 +100,8 @@ func (c *Costs) losses() (all Warnings) {
 		all = append(all, Warning{kind, GivenUp(c.Transactions)})
 	}
 	if tooLow := c.TooLow(); len(tooLow) > 0 && !c.Loses() {
-		all = append(all, Warning{kind, Say("a limit of %s is below the safe minimum of %s, and will remove unread messages", tooLow[0].To, tooLow[0].Floor)})
+		all = append(all, Warning{kind, Say("a limit of %s is below the safe minimum of %s, and will remove unread messages",
+			tooLow[0].To, tooLow[0].Floor)})
 	}
 	return all
 }

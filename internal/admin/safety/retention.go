@@ -92,9 +92,11 @@ func StorageLimit(key, old, value string) *Warning {
 		return nil
 	}
 	if key != "fileReservedTime" { // Only a chosen time is a promise to delete. Otherwise, held messages stay while they fit.
-		return &Warning{Retention, Say("with %s=%s instead of %s, brokers soon delete older messages, and may delete unread ones too", key, value, old)}
+		return &Warning{Retention, Say("with %s=%s instead of %s, brokers soon delete older messages, and may delete unread ones too",
+			key, value, old)}
 	}
-	return &Warning{Retention, Say("with %s=%s instead of %s, brokers soon delete older messages, whether or not they were consumed", key, value, old)}
+	return &Warning{Retention, Say("with %s=%s instead of %s, brokers soon delete older messages, whether or not they were consumed",
+		key, value, old)}
 }
 
 // lowers reports whether a new value of a limit is lower. fileReservedBytes=0 means no limit.
@@ -120,7 +122,8 @@ func (c *Checker) retention(before, changed Configs) Warnings {
 		for _, s := range c.settings() {
 			general := s.Values["fileReservedTime"]
 			if next := retentionHours(cfg, cmp.Or(c.Settings["fileReservedTime"], general)); s.Values["brokerName"] == broker && next < retentionHours(old, general) {
-				return Warnings{{Retention, Say("topic %s: with these attributes, brokers soon delete its messages that are older than %s, whether or not they were consumed",
+				return Warnings{{Retention, Say(
+					"topic %s: with these attributes, brokers soon delete its messages that are older than %s, whether or not they were consumed",
 					cfg.TopicName, counted(next, Say("1 hour"), Say("%d hours", next)))}}
 			}
 		}
@@ -156,7 +159,9 @@ func (c *Checker) tier(before, changed Configs) Warnings {
 			}
 		}
 		if len(without) > 0 {
-			return Warnings{{NoTier, Say("tieredStoreURL is not set at %s: until it is, no log file with messages of topic %s is removed there", strings.Join(without, ", "), cfg.TopicName)}}
+			return Warnings{{NoTier, Say(
+				"tieredStoreURL is not set at %s: until it is, no log file with messages of topic %s is removed there",
+				strings.Join(without, ", "), cfg.TopicName)}}
 		}
 	}
 	return nil

@@ -41,7 +41,8 @@ func (c *Costs) backlogs() (all Warnings) {
 	}
 	return append(all,
 		Warning{Stall, Say("such a backlog keeps its disk space, and a full disk can refuse sends to its topic")},
-		Warning{Stall, Say("until the upgrade is finished, and while a Java or older slave or mirror follows, it keeps the whole log, and can stop all sends")},
+		Warning{Stall, Say(
+			"until the upgrade is finished, and while a Java or older slave or mirror follows, it keeps the whole log, and can stop all sends")},
 		Warning{Stall, Say("if a group no longer reads a topic, run 'goddard offset delete GROUP TOPIC'")},
 	)
 }

@@ -128,7 +128,8 @@ func Readable(cfg *protocol.TopicConfig) Warnings {
 	if cfg.WriteQueueNums <= cfg.ReadQueueNums && cfg.ReadQueueNums != 0 {
 		return nil
 	}
-	return Warnings{{Unreadable, Say("topic %s: nobody could read its messages with %d queues for reading and %d for writing", cfg.TopicName, cfg.ReadQueueNums, cfg.WriteQueueNums)}}
+	return Warnings{{Unreadable, Say("topic %s: nobody could read its messages with %d queues for reading and %d for writing",
+		cfg.TopicName, cfg.ReadQueueNums, cfg.WriteQueueNums)}}
 }
 
 func (c *Checker) removedQueues(ctx context.Context, topic string, before, changed Configs) Warnings {
@@ -139,7 +140,8 @@ func (c *Checker) removedQueues(ctx context.Context, topic string, before, chang
 	if messages == 0 {
 		return nil
 	}
-	return Warnings{{Unread, Say("%s in %s of topic %s would be lost", UnreadMessages(messages), counted(queues, Say("1 queue"), Say("%d queues", queues)), topic)}}
+	return Warnings{{Unread, Say("%s in %s of topic %s would be lost",
+		UnreadMessages(messages), counted(queues, Say("1 queue"), Say("%d queues", queues)), topic)}}
 }
 
 // RemovedQueues says what becomes of the unread messages in the queues that an update removes. The update must be
@@ -152,7 +154,8 @@ func RemovedQueues(ctx context.Context, a *admin.Conn, t admin.Target, topic str
 	case messages == 0:
 		return nil
 	case !forced:
-		return Warnings{{Queues, Say("topic %s: the removed queues have %s, and stay readable until they are consumed", topic, UnreadMessages(messages))}}
+		return Warnings{{Queues, Say("topic %s: the removed queues have %s, and stay readable until they are consumed",
+			topic, UnreadMessages(messages))}}
 	}
 	var readable int32
 	for _, old := range before {
@@ -209,7 +212,9 @@ func (c *Checker) reordered(ctx context.Context, before, after Configs) Warnings
 			if verdict := c.judgeOrder(ctx, after); verdict.Refusal != "" {
 				return Warnings{{Refused, Say("the change could put messages out of order: %s", verdict.Refusal)}}
 			} else if len(verdict.Grows) > 0 {
-				return Warnings{{Growth, Say("topic %s keeps its order for orderly groups: the new queues take messages after producers have learned of them", cfg.TopicName)}}
+				return Warnings{{Growth, Say(
+					"topic %s keeps its order for orderly groups: the new queues take messages after producers have learned of them",
+					cfg.TopicName)}}
 			}
 			text = Say("topic %s is ordered, and with other queues for writing, its keys go to other queues", cfg.TopicName)
 		case attr.KeysReadInOrder:

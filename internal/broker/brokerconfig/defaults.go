@@ -67,7 +67,10 @@ func DefaultConfig() Config {
 			LockLife: group.LockLife,
 			Check:    CheckConfig(groupcheck.DefaultLimits),
 		},
-		Send:         SendConfig{StoreReplies: true, BusyAfter: time.Second, DelayLevels: delay.DefaultLevels, DelayStats: true, DetailStats: true, DedupIDs: 4_000_000, FailUnconfirmed: true},
+		Send: SendConfig{
+			StoreReplies: true, BusyAfter: time.Second, DelayLevels: delay.DefaultLevels, DelayStats: true, DetailStats: true,
+			DedupIDs: 4_000_000, FailUnconfirmed: true,
+		},
 		Transactions: TransactionConfig{Timeout: 6 * time.Second, CheckInterval: 30 * time.Second, MaxOpen: 500_000},
 		Timer: TimerConfig{
 			Enable: true, MaxDelay: 3 * 24 * time.Hour, Precision: 1000, FileBytes: timer.DefaultFileBytes, RollWindow: 2 * 24 * 3600,

@@ -100,6 +100,6 @@ func upgradeText(s protocol.UpgradeStatus) string {
 	case s.Automatic:
 		next += ", or wait " + left.String()
 	}
-	return fmt.Sprintf("Upgrade:      not finished, so the previous version can run again. The features of data format %d wait.\n              To finish, %s\n",
-		s.Newest, next)
+	return fmt.Sprintf("Upgrade:      not finished, so the previous version can run again. The features of data format %d wait.\n"+
+		"              To finish, %s\n", s.Newest, next)
 }

@@ -123,7 +123,8 @@ func (c *Connection) tlsRemedy(err error) string {
 	case c.TLS == nil:
 		return "if the server requires TLS, set " + TLSCAVariable + " or " + TLSVariable + "=true" + orContext
 	case c.TLS.GetClientCertificate == nil:
-		return "unless the server has just stopped, it may require a client certificate: set " + TLSCertVariable + " and " + TLSKeyVariable + orContext
+		return "unless the server has just stopped, it may require a client certificate: set " +
+			TLSCertVariable + " and " + TLSKeyVariable + orContext
 	}
 	return "if the server has refused the client certificate, its log has the reason"
 }

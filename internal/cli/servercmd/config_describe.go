@@ -72,7 +72,8 @@ docs/reference/configuration.md lists all settings.`,
 					continue
 				}
 				if _, err := fmt.Fprintf(cmd.OutOrStdout(), "%s (%s)\n  %s\n  default:  %s\n  values:   %s\n  changes:  %s\n  variable: %s\n",
-					d.Key, strings.Join(d.Servers, ", "), withoutMarks(d.Effect), withoutMarks(d.Default), d.Values, d.Change, d.Environment); err != nil {
+					d.Key, strings.Join(d.Servers, ", "), withoutMarks(d.Effect), withoutMarks(d.Default),
+					d.Values, d.Change, d.Environment); err != nil {
 					return err
 				}
 			}

@@ -219,7 +219,8 @@ func (d *topicDescription) print(cmd *cobra.Command) error {
 	} else if d.lacksQueues {
 		size += ", without the brokers that have failed"
 	}
-	if _, err := render.Fprintf(out, "Topic %s: %s\n%s\n", d.Topic, size, render.Lines(retentionLines(d.Brokers)+growthLines(d.Brokers))); err != nil {
+	details := render.Lines(retentionLines(d.Brokers) + growthLines(d.Brokers))
+	if _, err := render.Fprintf(out, "Topic %s: %s\n%s\n", d.Topic, size, details); err != nil {
 		return err
 	}
 	if err := brokers.Print(out); err != nil {

@@ -73,8 +73,8 @@ func (p *Plan) commands() []string {
 	}
 	return append(p.writeSettings(),
 		"goddard nameserver -c namesrv.conf"+choice+"   # instead of each Java name server, one after the other",
-		fmt.Sprintf("goddard server -c goddard.conf --data /var/lib/goddard --listen 0.0.0.0 --mirror %s%s   # on the machine MIRROR, once for all groups",
-			quote(nameServers), choice),
+		fmt.Sprintf("goddard server -c goddard.conf --data /var/lib/goddard --listen 0.0.0.0 --mirror %s%s"+
+			"   # on the machine MIRROR, once for all groups", quote(nameServers), choice),
 		"goddard mirror status -n MIRROR:9876",
 		"goddard mirror promote -n MIRROR:9876")
 }

@@ -236,7 +236,10 @@ func (s *Server) run(w *api.MeteredWriter, r *http.Request, o *api.Operation, u 
 		call.WarnAbsent()
 	}
 	if asked, ok := in.(api.Confirmable); o.Changes() && (!ok || !asked.IsDryRun()) {
-		entry := api.AuditEntry{Time: s.Now(), User: u.Name, Address: api.ClientOf(r).String(), Action: o.Action, Object: objectOf(o, r, in, call.Namespace), Details: detailsOf(o, in, call.Notes)}
+		entry := api.AuditEntry{
+			Time: s.Now(), User: u.Name, Address: api.ClientOf(r).String(), Action: o.Action,
+			Object: objectOf(o, r, in, call.Namespace), Details: detailsOf(o, in, call.Notes),
+		}
 		_, _, hasPassword := r.BasicAuth()
 		hasToken := u.SingleSignOn() && u.Person.Login.IsZero()
 		if o.Frequent && (hasPassword || hasToken) {

@@ -173,10 +173,11 @@ func (f *failover) resign(wait time.Duration, planned bool) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), resignTimeout)
 	defer cancel()
 	self := f.d.Broker()
-	_, err := response.Check(f.callControllers(ctx, &remoting.Command{Code: protocol.ControllerElectMaster, Header: header.Of(&protocol.ElectMasterRequest{
-		ClusterName: self.Cluster, BrokerName: self.Name, BrokerID: f.identity.ID, InvokeTime: time.Now().UnixMilli(), ResignedEpoch: f.epoch(), Stops: stops,
-		Copied: copied, Planned: planned,
-	})}))
+	req := &remoting.Command{Code: protocol.ControllerElectMaster, Header: header.Of(&protocol.ElectMasterRequest{
+		ClusterName: self.Cluster, BrokerName: self.Name, BrokerID: f.identity.ID, InvokeTime: time.Now().UnixMilli(),
+		ResignedEpoch: f.epoch(), Stops: stops, Copied: copied, Planned: planned,
+	})}
+	_, err := response.Check(f.callControllers(ctx, req))
 	if err != nil && stops { // if others were to become the master, the controllers log an error
 		f.log.Info("no other broker becomes the master", "err", err)
 		return false

@@ -217,7 +217,11 @@ type SettingRow struct {
 }
 
 // ownSettings are keys whose values are different at every broker. They are not compared with those of the others.
-var ownSettings = []string{"brokerName", "brokerId", "brokerRole", "brokerIP1", "brokerIP2", "mappedHost", "mappedPort", "listenPort", "haListenPort", "bindAddress", "haBindAddress", "storePathRootDir", "brokerConfigPath", "startAcceptSendRequestTimeStamp", "storePathCommitLog"}
+var ownSettings = []string{
+	"brokerName", "brokerId", "brokerRole", "brokerIP1", "brokerIP2", "mappedHost", "mappedPort", "listenPort",
+	"haListenPort", "bindAddress", "haBindAddress", "storePathRootDir", "brokerConfigPath",
+	"startAcceptSendRequestTimeStamp", "storePathCommitLog",
+}
 
 func node(c *api.Call, address string) (*clusteradmin.NodeInfo, error) {
 	for i := range c.Snap.Nodes {

@@ -58,7 +58,10 @@ func ShowDeadLetters(ctx context.Context, c *api.Call, in *deadLettersQuery) (*D
 		return nil, err
 	}
 	_ = c.Jobs.Load(ctx, c.Admin, in.Group, letters.Spans) // the page shows what is known
-	p := &DeadLetterPage{Query: *in, Group: in.Group, Count: letters.Count(), Resent: c.Jobs.CountResent(in.Group, letters.Spans), Messages: []deadLetter{}, Jobs: c.Jobs.Resends(in.Group)}
+	p := &DeadLetterPage{
+		Query: *in, Group: in.Group, Count: letters.Count(), Resent: c.Jobs.CountResent(in.Group, letters.Spans),
+		Messages: []deadLetter{}, Jobs: c.Jobs.Resends(in.Group),
+	}
 	if g := c.Snap.Groups[in.Group]; g != nil {
 		p.Lite = g.Lite
 	}

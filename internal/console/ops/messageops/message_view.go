@@ -216,7 +216,8 @@ func ResendMessage(ctx context.Context, c *api.Call, in *resendMessageInput) (*a
 		return nil, err
 	}
 	if summary.Skipped > 0 {
-		return nil, apierror.Refused(http.StatusConflict, "the message was resent before: to deliver it once more, ask for it again explicitly (again=true)")
+		return nil, apierror.Refused(http.StatusConflict,
+			"the message was resent before: to deliver it once more, ask for it again explicitly (again=true)")
 	}
 	if summary.Sent == 0 {
 		return nil, apierror.Missing("topic %s has no message at %s", in.Topic, in.Place)
