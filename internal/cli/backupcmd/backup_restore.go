@@ -35,7 +35,7 @@ func newBackupRestore() *cobra.Command {
 			"restore each group on its own machine, with --broker. The exit code is 1 if the backup lacks\n" +
 			"messages.\n\n" + archiveHelp,
 		Example: "  goddard backup restore file:///mnt/backup/goddard --data /var/lib/goddard --key-file backup.key\n" +
-			"  goddard server --data /var/lib/goddard",
+			"  goddard server --data /var/lib/goddard --auth",
 		PreRunE: func(*cobra.Command, []string) error {
 			if o.Data == "" {
 				return command.Usagef("--data is missing: want an empty or new directory")

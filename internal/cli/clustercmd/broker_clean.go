@@ -20,7 +20,7 @@ func NewBrokerClean() *cobra.Command {
 		Short: "Delete expired files of a broker now",
 		Long: "Delete log files whose messages are all older than fileReservedTime, queue files without messages,\n" +
 			"and the queues of deleted topics, now instead of at the hour in deleteWhen. The log files are\n" +
-			"deleted one after the other during the next seconds. Files with unread messages stay while\n" +
+			"deleted one after the other during the next seconds. Unread messages stay while\n" +
 			"unreadReservedTime holds them.\n\n" +
 			"To free more space, keep messages for a shorter time. 'goddard group list --long' shows which groups\n" +
 			"would lose messages that they have not consumed.\n\n" + command.OptionalBroker,

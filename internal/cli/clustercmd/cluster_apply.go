@@ -41,10 +41,10 @@ func newClusterApply() *cobra.Command {
 			"The users in the file are created if they do not exist, and are never changed.\n\n" +
 			"A key that an entry leaves out gets its default value. Topics, groups and settings that the file\n" +
 			"does not name stay as they are, so nothing is deleted. If the file has a mistake, nothing changes,\n" +
-			"and the error names the line. Changes that lose messages need --force: removing queues that still\n" +
-			"have lag, more write queues than read queues, a shorter retention time of a topic, and lower storage\n" +
-			"limits. A lower limit needs --force only if it removes unread messages, and\n" +
-			"removed queues stay readable until they are consumed.",
+			"and the error names the line. Removed queues stay readable until they are consumed.\n\n" +
+			"These changes need --force: a retention time or size limit that removes unread messages, more write\n" +
+			"queues than read queues, fewer read queues of a compacted topic, and a change that moves the keys of\n" +
+			"an ordered topic that is in use.",
 		Example: "  goddard cluster apply cluster.yaml --dry-run\n  goddard cluster apply cluster.yaml",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			command.BeginWork(cmd)

@@ -44,7 +44,8 @@ broker found:
   falling_behind         messages arrive faster than they are consumed (fallingBehindTimeout, 2 minutes)
   offset_beyond_end      a committed offset is beyond the end of its queue, so that messages are missed
   hidden_messages        unread messages are in queues that the topic no longer offers for reading, for example after
-                         a client has created the topic again with fewer queues; also for groups without members
+                         a client has created the topic again with fewer queues; also for groups without members.
+                         A write-only topic hides its messages, too
   not_orderly            POP or gRPC consumers receive the messages of a FIFO topic out of order
   blocked_lane           a consumer lane keeps messages that its base cannot take, or cannot take a change
   holds_log              unread messages hold half of the space that they can use, so sends may soon be refused;
@@ -59,7 +60,7 @@ a fault. Only with GROUP, a backlog that has waited a minute without a member is
 'goddard status' also reports POP and gRPC consumers that finish no message (no_progress).
 
 Brokers check every 10 seconds (consumerGroupCheckInterval). In broadcasting mode, clients store the
-offsets, and only the first five faults are detected. The exit code is 1 if there are faults.`,
+offsets, so faults of their progress are not detected. The exit code is 1 if there are faults.`,
 		Example: "  goddard group check\n  goddard group check billing -o json",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, done, err := f.Open()

@@ -34,7 +34,7 @@ var importedFields = map[string]map[string]string{
 		"details": "parameters of the request, without passwords and message bodies; absent if there are " +
 			"none",
 		"error": "why the action failed; absent if it succeeded",
-		"via":   "entry point through which the request arrived: console, remoting, grpc, tls or server",
+		"via":   "entry point through which the request arrived: console, remoting, grpc, kafka, tls or server",
 		"refused": "true if access control or TLS refused the request, or would have refused it outside " +
 			"log-only mode",
 	},
