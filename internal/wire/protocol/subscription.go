@@ -98,3 +98,33 @@ func (s *SubscriptionData) parseTags() {
 func (s *SubscriptionData) MatchesCode(tagsCode int64) bool {
 	return s.SubString == SubscribeAll || int64(int32(tagsCode)) == tagsCode && slices.Contains(s.CodeSet, int32(tagsCode))
 }
+
+// Equal reports whether two subscriptions are equal, apart from their versions. Package cmp calls it in tests.
+func (s *SubscriptionData) Equal(o *SubscriptionData) bool {
+	return s.ClassFilterMode == o.ClassFilterMode && s.ExpressionType == o.ExpressionType && s.SubString == o.SubString &&
+		s.Topic == o.Topic && sameSet(s.CodeSet, o.CodeSet) && sameSet(s.TagsSet, o.TagsSet)
+}
+
+// Clone returns a deep copy of s.
+func (s *SubscriptionData) Clone() *SubscriptionData {
+	d := *s
+	d.CodeSet = slices.Clone(s.CodeSet)
+	d.TagsSet = slices.Clone(s.TagsSet)
+	return &d
+}
+
+func sameSet[T comparable](a, b []T) bool {
+	if len(a) != len(b) || slices.Equal(a, b) {
+		return len(a) == len(b)
+	}
+	in := make(map[T]struct{}, len(b))
+	for _, x := range b {
+		in[x] = struct{}{}
+	}
+	for _, x := range a {
+		if _, ok := in[x]; !ok {
+			return false
+		}
+	}
+	return true
+}

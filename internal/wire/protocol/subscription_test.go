@@ -105,8 +105,7 @@ func TestCompleteIgnoresSQL(t *testing.T) {
 		{ExpressionType: protocol.ExpressionTag, SubString: "Some.class", ClassFilterMode: true},
 		{ExpressionType: protocol.ExpressionTag, SubString: "a", CodeSet: []int32{7}, TagsSet: []string{"b"}},
 	} {
-		got := s
-		got.CodeSet, got.TagsSet = slices.Clone(s.CodeSet), slices.Clone(s.TagsSet)
+		got := *s.Clone()
 		got.Complete()
 		if diff := cmp.Diff(s, got); diff != "" {
 			t.Error(diff)
@@ -149,6 +148,31 @@ func TestMatchesCode(t *testing.T) {
 	}
 }
 
+func TestSubscriptionEqual(t *testing.T) {
+	t.Parallel()
+	base := protocol.SubscriptionData{CodeSet: []int32{1, 2}, TagsSet: []string{"a", "b"}, SubString: "a||b", Topic: "t", ExpressionType: "TAG", SubVersion: 1}
+	for name, tt := range map[string]struct {
+		change func(*protocol.SubscriptionData)
+		same   bool
+	}{
+		"nothing":    {func(*protocol.SubscriptionData) {}, true},
+		"version":    {func(s *protocol.SubscriptionData) { s.SubVersion = 9 }, true},
+		"order":      {func(s *protocol.SubscriptionData) { s.TagsSet, s.CodeSet = []string{"b", "a"}, []int32{2, 1} }, true},
+		"expression": {func(s *protocol.SubscriptionData) { s.SubString = "a" }, false},
+		"type":       {func(s *protocol.SubscriptionData) { s.ExpressionType = "SQL92" }, false},
+		"topic":      {func(s *protocol.SubscriptionData) { s.Topic = "u" }, false},
+		"codes":      {func(s *protocol.SubscriptionData) { s.CodeSet = []int32{1, 3} }, false},
+		"fewer tags": {func(s *protocol.SubscriptionData) { s.TagsSet = s.TagsSet[:1] }, false},
+		"class":      {func(s *protocol.SubscriptionData) { s.ClassFilterMode = true }, false},
+	} {
+		other := base.Clone()
+		tt.change(other)
+		if got := base.Equal(other); got != tt.same {
+			t.Errorf("%s: %v", name, got)
+		}
+	}
+}
+
 // Standard is what route queries of recent clients get, so that any JSON reader can take it.
 func TestRouteInStandardJSON(t *testing.T) {
 	t.Parallel()
@@ -183,5 +207,13 @@ func TestManyTags(t *testing.T) {
 	s, err := protocol.ParseTagExpression("t", b.String())
 	if err != nil || len(s.TagsSet) != n {
 		t.Fatalf("%d tags, %v", len(s.TagsSet), err)
+	}
+	o := s.Clone()
+	slices.Reverse(o.TagsSet)
+	if !s.Equal(o) {
+		t.Error("the order of tags counts")
+	}
+	if o.TagsSet[0] = "other"; s.Equal(o) {
+		t.Error("another tag does not count")
 	}
 }
