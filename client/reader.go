@@ -22,7 +22,9 @@ import (
 )
 
 // Reader reads the queues of one topic, starting at any position. It returns the messages of each queue in order. A
-// Reader does not join a consumer group, so every Reader of a queue receives all messages of that queue.
+// Reader does not join a consumer group, so every Reader of a queue receives all messages of that queue. If an
+// ordered topic has grown, it returns the messages of a new queue after the earlier ones of its parent, unless the
+// parent is paused or not read.
 //
 // A Reader's methods may be called concurrently. Concurrent calls of Poll receive different messages.
 //

@@ -105,6 +105,7 @@ func (q *readQueue) run(ctx context.Context, epoch int, offset int64) {
 		inline: true, subscription: q.r.subscription,
 	}
 	failures, end := 0, q.end
+	mayOvertake := true
 	for ctx.Err() == nil {
 		if end >= 0 && req.offset >= end {
 			q.deliver(ctx, delivery{q: q, epoch: epoch, next: req.offset, end: true})
@@ -151,10 +152,46 @@ func (q *readQueue) run(ctx context.Context, epoch int, offset int64) {
 		moved := a.next != req.offset
 		req.offset = a.next
 		msgs := upToEnd(a.messages, end)
+		if mayOvertake && len(msgs) > 0 {
+			mayOvertake = false
+			q.awaitAncestors(ctx) // If ctx ends meanwhile, Poll discards the messages.
+		}
 		if (moved || len(msgs) > 0) && !q.deliverAll(ctx, delivery{q: q, epoch: epoch, next: a.next, msgs: msgs}) {
 			return
 		}
 	}
+}
+
+// awaitAncestors blocks until Poll has returned the present messages of the queues from which this one may have taken its
+// keys, when its ordered topic has grown. The queue must have a message, so that the ancestors get no more of these keys.
+func (q *readQueue) awaitAncestors(ctx context.Context) {
+	rt, ok := q.r.s.routes.Cached(q.queue.Topic)
+	if !ok || rt.First == 0 {
+		return
+	}
+	for size := int(rt.First); size <= q.queue.ID; size += int(rt.First) {
+		if len(rt.Write)%size != 0 { // The topic has never had so many queues.
+			continue
+		}
+		ancestor := q.queue
+		ancestor.ID %= size
+		end, err := q.r.s.maxOffset(ctx, ancestor)
+		for err != nil && sleep.For(ctx, pullErrorDelay) {
+			q.r.s.logFailure("cannot find the end of a queue, will retry", err, "queue", ancestor.String())
+			end, err = q.r.s.maxOffset(ctx, ancestor)
+		}
+		for ctx.Err() == nil && q.r.isBefore(ancestor, end) {
+			sleep.For(ctx, pullFullDelay)
+		}
+	}
+}
+
+// isBefore reports whether the reader is reading a queue, and has not reached an offset.
+func (r *Reader) isBefore(queue Queue, offset int64) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	q := r.queues[queue]
+	return q != nil && !q.paused && !q.ended && q.position < offset
 }
 
 // waitWhileRemoved blocks while the queue is missing from the topic's route, and reports whether it has waited. If the

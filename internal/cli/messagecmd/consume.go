@@ -41,6 +41,7 @@ type consumeFlags struct {
 
 	tail    int
 	hasTail bool // --tail was given, perhaps as 0
+	grown   bool // the topic is ordered, and its queues have been multiplied
 }
 
 // Descriptions of flags that message browse also has.
@@ -289,23 +290,25 @@ func (f *consumeFlags) member(cmd *cobra.Command, topic string, start client.Sta
 		return nil
 	}
 	log := slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-	c, err := client.NewConsumer(f.group, f.Option(), client.Logger(log),
-		client.Subscribe(topic, filter, handler), client.StartAt(start), client.Concurrency(1))
+	options := []client.ConsumerOption{
+		f.Option(), client.Logger(log), client.Subscribe(topic, filter, handler), client.StartAt(start), client.Concurrency(1),
+	}
+	c, err := client.NewConsumer(f.group, options...)
 	if err != nil {
 		return err
 	}
-	if err = f.checkTopic(cmd, topic); err == nil {
-		err = c.Start(ctx)
+	if err = f.checkTopic(cmd, topic); err == nil && !f.grown {
+		err = f.runMember(ctx, c, log, topic)
 	}
-	if err != nil {
-		return errors.Join(err, c.Close())
+	// The brokers let new queues wait for their parents only if the member locks its queues.
+	if err = errors.Join(err, c.Close()); err == nil && ctx.Err() == nil {
+		if c, err = client.NewConsumer(f.group, append(options, client.Orderly(0))...); err == nil {
+			err = errors.Join(f.runMember(ctx, c, log, topic), c.Close())
+		}
 	}
-	refusal := f.watchGroup(ctx, log, topic)
-	cancel()
-	err = c.Close()
 	mu.Lock()
 	defer mu.Unlock()
-	return errors.Join(printErr, refusal, err)
+	return errors.Join(printErr, err)
 }
 
 // isOutage reports whether an error means that a broker is down, cut off or being replaced.

@@ -12,6 +12,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/sleep"
@@ -26,6 +27,7 @@ const groupCheckInterval = 5 * time.Second
 func (f *consumeFlags) checkGroup(
 	ctx context.Context, a *admin.Conn, route *protocol.TopicRouteData, topic string,
 ) (supported bool, err error) {
+	f.grown = f.grown || route.FirstQueues() > 0
 	err = groupadmin.MayShareQueues(ctx, a, route, topic, f.group)
 	switch {
 	case err == nil:
@@ -38,15 +40,18 @@ func (f *consumeFlags) checkGroup(
 	return true, fmt.Errorf("consume topic %s in group %s: %w", topic, f.group, err)
 }
 
-// watchGroup repeats checkGroup until that fails, and returns its error. It returns nil when ctx ends. A missing group
-// is only logged, because scripts may start the command before they create the group.
-func (f *consumeFlags) watchGroup(ctx context.Context, log *slog.Logger, topic string) error {
+// runMember starts a member, and repeats checkGroup until that fails. It returns nil when ctx ends, or when the topic begins
+// to grow. A missing group is only logged, because scripts may start the command before they create the group.
+func (f *consumeFlags) runMember(ctx context.Context, c *client.Consumer, log *slog.Logger, topic string) error {
+	if err := c.Start(ctx); err != nil {
+		return err
+	}
 	a, err := f.Admin(0)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = a.Close() }()
-	for sleep.For(ctx, groupCheckInterval) {
+	for grown := f.grown; f.grown == grown && sleep.For(ctx, groupCheckInterval); {
 		route, err := a.TopicRoute(ctx, topic)
 		if err != nil {
 			continue // the member keeps its last route during an outage

@@ -84,6 +84,39 @@ func TestGrowthPlacesTransactionsAndTimersWhenTheyEnterTheQueue(t *testing.T) {
 	})
 }
 
+func TestConsumePrintsParentsFirst(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s := startOrdered(t, "")
+		want := strings.Repeat("created\n", 300) + strings.Repeat("paid\n", 100) + "shipped\n"
+		const all = "consume orders -o body --from beginning --max 401 "
+		running := make(chan string, 1)
+		go func() {
+			out, _ := s.try("", strings.Fields(all+"--group running -n "+s.host())...)
+			running <- out
+		}()
+		time.Sleep(time.Second)
+		s.do("produce orders --queue 1 " + strings.Repeat("created ", 300))
+		s.do(doubleOrders)
+		s.settle()
+		s.do("produce orders --queue 3 " + strings.Repeat("paid ", 100))
+		s.do("topic expand orders -q 8")
+		time.Sleep(protocol.DefaultSettle + 5*time.Second)
+		s.do("produce orders shipped --queue 7")
+		for _, flags := range []string{"", "--follow", "--group later"} {
+			if got := s.do(all + flags); got != want {
+				t.Errorf("with %q, the order is %v", flags, slices.Compact(strings.Fields(got)))
+			}
+		}
+		if got := <-running; got != want {
+			t.Errorf("a member that has run through the growths prints %q", got)
+		}
+		s.says("consume orders -o body --from beginning --max 1 --group first", exitOK, "created")
+		if got := s.do("consume orders -o body --max 400 --group first"); "created\n"+got != want {
+			t.Errorf("the group continues with %q", got)
+		}
+	})
+}
+
 func TestGrowthLetsEachMemberWaitByItself(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		s := startOrdered(t, "")
