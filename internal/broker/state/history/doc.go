@@ -18,9 +18,12 @@
 // # How steps are made
 //
 // Every 15 s, the master ends a step in each queue whose position has changed. Other queues cost no work and no write.
-// Sampling alone would be wrong in two cases, which the offset table therefore reports at once (offset.Watcher):
+// Sampling alone would be wrong in three cases, which the offset table therefore reports at once (offset.Watcher):
 //
-//   - An offset moves backwards, for example because a client seeks. The open step is widened.
+//   - An offset moves backwards, for example because a client seeks. The open step is widened. If the offset is below
+//     that of the last stored step, the open step also ends, so that a crash does not lose it.
+//   - A group passes messages that this master has not delivered. It has read them from a slave or from the last master,
+//     so the open step begins no later than its last pull here, or else than the last master's final sample.
 //   - A group starts, or is reset. The open step ends, and an empty step marks the new position. So the messages that an
 //     operator has skipped are in no step.
 //
@@ -41,8 +44,7 @@
 // component of package state.
 //
 // A crash loses the open steps, but not the offsets. So the first step of the next master leads from the last stored
-// position to the present one, and begins no later than the last sample. That step also covers what consumers have read
-// from a slave while there was no master. It lacks only a seek backwards that a client has made up for since.
+// position to the present one, and begins no later than the last sample.
 //
 // A broker can work without the history. If a queue has offsets but no track, because the upgrade has only just been
 // finished or a file was lost, the new track notes since when it is complete, and queries report that.

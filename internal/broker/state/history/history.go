@@ -79,9 +79,10 @@ type History struct {
 	tracks map[key]*track
 	bytes  int // of all encoded steps
 	// open has the steps that have not ended. It is nil unless this broker makes steps.
-	open       map[key]step
-	sampledAt  int64    // the second in which the last sample began
-	unrecorded [][]byte // the state records that Run has yet to write
+	open        map[key]step
+	sampledAt   int64    // the second in which the last sample began
+	inheritedAt int64    // the first value of sampledAt, which is about the last master's final sample
+	unrecorded  [][]byte // the state records that Run has yet to write
 }
 
 // Open reads the history from its file. If that is damaged, the history starts empty.

@@ -43,15 +43,20 @@ func newSite(t *testing.T) *site {
 	for _, dir := range []string{"/master", "/slave"} {
 		noError(t, vfs.CreateDir(s.disk, dir))
 	}
-	var err error
-	s.offsets, err = offset.Open(offset.Options{
-		FS: s.disk, Path: "/offsets.json", Logger: slog.New(slog.DiscardHandler), VersionStep: func() int64 { return 500 },
-	})
-	noError(t, err)
+	s.openOffsets()
 	s.History = s.open("/master")
 	s.slave = s.open("/slave")
 	s.begin()
 	return s
+}
+
+// openOffsets opens an empty table.
+func (s *site) openOffsets() {
+	var err error
+	s.offsets, err = offset.Open(offset.Options{
+		FS: faultfs.NewDisk(), Path: "/offsets.json", Logger: slog.New(slog.DiscardHandler), VersionStep: func() int64 { return 500 },
+	})
+	noError(s.t, err)
 }
 
 func (s *site) now() time.Time { return time.Unix(epoch+s.second, 0) }
@@ -110,6 +115,23 @@ func (s *site) failOver() {
 	s.begin()
 }
 
+// crash is like failOver, but the new master knows only the committed offset.
+func (s *site) crash() {
+	at, committed := s.offsets.Query("T", "G", 0)
+	s.openOffsets()
+	if committed {
+		s.commit(at)
+	}
+	s.slave.d.Offsets = s.offsets
+	s.failOver()
+}
+
+// pop delivers and commits the messages up to an offset.
+func (s *site) pop(topic, group string, queue int32, next int64) {
+	s.offsets.SetPulled([]byte(topic), []byte(group), queue, offset.Pull{Next: next, At: s.now()})
+	s.offsets.Commit(topic, group, queue, next)
+}
+
 func (s *site) query(from, until int64) protocol.QueueHistory {
 	queues, err := s.During("G", time.Unix(epoch+from, 0), time.Unix(epoch+until, 0))
 	noError(s.t, err)
@@ -154,6 +176,20 @@ func TestSituations(t *testing.T) {
 			s.reset(20)
 			s.consume(20, 100)
 		}, 60, 62, "at 100: [{20 100}]"},
+		"a seek that is made up for before a crash": {func(s *site) {
+			s.wait(1)
+			s.pull(40, 70)
+			s.consume(70, 100)
+			s.wait(5)
+			s.crash()
+		}, 61, 62, "at 40: [{40 100}]"},
+		"the first pull after a crash comes late": {func(s *site) {
+			s.pull(100, 130)
+			s.crash()
+			s.wait(90)
+			s.pull(130, 140)
+		}, 60, 61, "at 100: [{100 140}]"},
+		"read at a slave, and committed late": {func(s *site) { s.wait(120); s.commit(200) }, 100, 101, "at 100: [{100 200}]"},
 		"a client seeks back, and catches up": {func(s *site) { s.pull(40, 70); s.consume(70, 100) }, 60, 61, "at 40: [{40 100}]"},
 		"a rebalance takes back a delivery":   {func(s *site) { s.pull(100, 150); s.consume(100, 110) }, 60, 61, "at 100: [{100 150}]"},
 		"a failover before the sample":        {func(s *site) { s.consume(100, 200); s.wait(5); s.failOver() }, 60, 61, "at 100: [{100 200}]"},
@@ -195,6 +231,16 @@ func TestMessagesBeforeTheFirstCommit(t *testing.T) {
 	if q := s.query(-10, 10); q.Since != 0 {
 		t.Errorf("the start is known, but the history is complete since %d", q.Since)
 	}
+
+	s = newSite(t)
+	s.pull(500, 520)
+	s.wait(60)
+	s.want(0, 10, "at 500: [{500 520}]")
+	s.pull(520, 530)
+	s.crash()
+	s.wait(60)
+	s.pull(530, 540)
+	s.want(60, 61, "at 500: [{500 540}]")
 
 	// A client that only commits does not show where it has started.
 	s = newSite(t)
@@ -289,7 +335,7 @@ func (s *site) busyFor(seconds int64) {
 	var at [4]int64
 	for end := s.second + seconds; s.second < end; s.wait(sampleSeconds) {
 		for id := range at {
-			s.offsets.Commit("T", "G", int32(id), at[id])
+			s.pop("T", "G", int32(id), at[id])
 			at[id] += 100 + r.Int64N(1000)
 		}
 		s.unrecorded = nil
@@ -331,7 +377,7 @@ func TestCostOfManyGroups(t *testing.T) {
 	round := func(at int64, groups int) (bytes int) {
 		for g := range groups {
 			for id := range int32(4) {
-				s.offsets.Commit("orders", fmt.Sprint("billing-", g), id, at)
+				s.pop("orders", fmt.Sprint("billing-", g), id, at)
 			}
 		}
 		s.recorded = 0

@@ -37,6 +37,7 @@ func (h *History) begin() bool {
 		if now := h.d.Now().Unix(); h.sampledAt == 0 || h.sampledAt > now {
 			h.sampledAt = now
 		}
+		h.inheritedAt = h.sampledAt
 	}
 	h.mu.Unlock()
 	if !begun {
@@ -120,6 +121,10 @@ func (h *History) restartLocked(k key, since int64, at step) {
 func (h *History) Passed(p offset.Position) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	h.passLocked(p)
+}
+
+func (h *History) passLocked(p offset.Position) {
 	k := key{p.Group, p.Topic, p.Queue}
 	t := h.tracks[k]
 	if t == nil {
@@ -131,7 +136,18 @@ func (h *History) Passed(p offset.Position) {
 	if !isOpen {
 		s = restAt(h.sampledAt, t.last.committed, t.last.delivered)
 	}
+	if p.Uncommitted {
+		p.Committed = min(p.Committed, s.committed)
+	}
+	if p.Since != 0 {
+		s.begin = min(s.begin, max(p.Since, h.inheritedAt))
+	}
 	h.open[k] = s.followedBy(restAt(s.end, p.Committed, p.Delivered))
+	if p.Committed < t.last.committed { // After a crash, the offsets would not show that the group has been there.
+		now := h.d.Now().Unix()
+		h.endStepsLocked([]key{k}, now)
+		h.open[k] = restAt(now, p.Committed, p.Delivered)
+	}
 }
 
 // Jumped implements offset.Watcher.
@@ -139,6 +155,11 @@ func (h *History) Jumped(p offset.Position) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	k := key{p.Group, p.Topic, p.Queue}
+	// A group that has never committed seems to start again at each new master.
+	if t := h.tracks[k]; t != nil && p.Since != 0 && t.during(0, 0).Position >= t.last.committed {
+		h.passLocked(p)
+		return
+	}
 	now := h.d.Now().Unix()
 	h.endStepsLocked([]key{k}, now)
 	h.restartLocked(k, 0, restAt(now, p.Committed, p.Delivered))
@@ -187,7 +208,7 @@ func (h *History) During(group string, from, until time.Time) ([]protocol.QueueH
 		return nil, errNoHistory
 	}
 	h.mu.Lock()
-	recent := until.Unix() >= h.sampledAt
+	recent := until.Unix() >= h.sampledAt || len(h.open) > 0 // An open step may begin before the last sample.
 	h.mu.Unlock()
 	if recent {
 		h.sample()

@@ -3,7 +3,11 @@
 
 package offset
 
-import "github.com/goddard-mq/goddard/internal/wire/protocol"
+import (
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
 
 // Position is how far a consumer group has got in a queue.
 type Position struct {
@@ -11,15 +15,20 @@ type Position struct {
 	Queue        int32
 	Committed    int64
 	Delivered    int64 // is the offset after the last delivered message, and at least Committed
+	// Uncommitted is true if the group has no offset in the queue. Committed is then only a place that it has read.
+	Uncommitted bool
+	// Since is not 0 if this master has not delivered all messages up to the position, but perhaps a slave or the last
+	// master has. The group may have got them at any time from that second on.
+	Since int64
 }
 
 // Watcher follows the positions of consumer groups. It is not told about light queues, broadcasting members and the
 // groups of the system. Its methods are called with locks held, so they must neither block nor use the table.
 type Watcher interface {
 	// Passed reports that a group has reached a position by reading. It is called before and after an offset moves
-	// backwards, and otherwise only by ReportMoves.
+	// backwards, for a position with Since, and otherwise only by ReportMoves.
 	Passed(Position)
-	// Jumped reports that a group starts at a position, or is reset to it.
+	// Jumped reports that a group starts at a position, or is reset to it. Only a start has Since.
 	Jumped(Position)
 }
 
@@ -64,28 +73,46 @@ func (t *Table) watcherOf(e *entry) Watcher {
 	return *w
 }
 
-// position returns the offsets for a Position. ok is false until the group has started to read the queue.
-func (q *queue) position() (at, delivered int64, ok bool) {
+// position returns the offsets for a Position. Until the group has an offset, both are that of its next pull, or -1.
+func (q *queue) position() (at, delivered int64, started bool) {
 	if to, pending := q.get(reset); pending { // Until the group follows, its commits do not count.
 		return max(to, 0), max(to, 0), true
 	}
-	if at, ok = q.start(); !ok {
-		at, ok = q.get(committed)
+	next, pulls := q.get(pulled)
+	if !pulls || q.pulledAt == 0 { // An offset from the file may be that of an earlier term.
+		next = -1
 	}
-	delivered = at
-	if next, pulls := q.get(pulled); pulls && q.pulledAt != 0 { // An offset from the file may be that of an earlier term.
-		delivered = max(at, next)
+	if at, started = q.start(); !started {
+		at, started = q.get(committed)
 	}
-	return at, delivered, ok && at >= 0
+	if !started || at < 0 {
+		return next, next, false
+	}
+	return at, max(at, next), true
 }
 
 func (e *entry) position(q *queue, at, delivered int64) Position {
-	return Position{Topic: e.topic, Group: e.group, Queue: q.id, Committed: min(at, maxPosition), Delivered: min(delivered, maxPosition)}
+	_, _, started := q.position()
+	at, delivered = min(at, maxPosition), min(delivered, maxPosition)
+	return Position{Topic: e.topic, Group: e.group, Queue: q.id, Committed: at, Delivered: delivered, Uncommitted: !started}
+}
+
+// unseen returns a position that the group has reached since its last pull at this broker.
+func (e *entry) unseen(q *queue, at, delivered int64) Position {
+	p := e.position(q, at, delivered)
+	p.Since = max(q.pulledAt/int64(time.Second), 1)
+	return p
+}
+
+// readElsewhere reports whether a group that has got to an offset may have read at another broker. That does not
+// concern pops, because a new master reports those of the last one.
+func (q *queue) readElsewhere(offset, delivered int64) bool {
+	return offset > delivered && !q.has[reset] && (q.pulledAt == 0 || q.pulledBy != 0)
 }
 
 // passLocked reports the position in a queue, if there is one.
 func (t *Table) passLocked(e *entry, q *queue) {
-	if at, delivered, ok := q.position(); ok {
+	if at, delivered, _ := q.position(); at >= 0 {
 		if w := t.watcherOf(e); w != nil {
 			w.Passed(e.position(q, at, delivered))
 		}
@@ -100,25 +127,32 @@ func (t *Table) jumpLocked(e *entry, q *queue, offset int64) {
 	}
 }
 
-// watchCommitLocked is called before the committed offset or the start position is set. It reports a start, and a move
-// backwards.
+// watchCommitLocked is called before the committed offset or the start position is set. It reports a start, a move
+// backwards, and messages that were read elsewhere.
 func (t *Table) watchCommitLocked(e *entry, q *queue, offset int64) {
 	next := *q
 	next.has[committed] = true
 	next.offsets[committed] = offset
-	before, _, started := q.position()
-	switch after, _, ok := next.position(); {
-	case !ok:
+	before, delivered, started := q.position()
+	after, _, ok := next.position()
+	elsewhere := q.readElsewhere(after, delivered)
+	if !ok || (started && after >= before && !elsewhere) {
+		return
+	}
+	switch w := t.watcherOf(e); {
+	case w == nil:
 	case !started && q.pulledAt == 0:
-		t.jumpLocked(e, q, after)
-	case !started, after < before:
+		w.Jumped(e.unseen(q, after, after))
+	case elsewhere:
+		w.Passed(e.unseen(&next, after, after))
+	default:
 		t.passLocked(e, q)
 		t.passLocked(e, &next)
 	}
 }
 
-// watchPullLocked is called before a pull is stored. It reports the first pull of a group without an offset, and a
-// pull that has gone back.
+// watchPullLocked is called before a pull is stored. It reports the first pull of a group without an offset, a pull that
+// has gone back, and messages that were read elsewhere.
 func (t *Table) watchPullLocked(e *entry, q *queue, p *Pull) {
 	from := p.Next
 	if p.By != 0 { // A pop has no first offset.
@@ -126,17 +160,20 @@ func (t *Table) watchPullLocked(e *entry, q *queue, p *Pull) {
 	}
 	at, delivered, started := q.position()
 	first := !started && q.pulledAt == 0
-	back := started && !q.has[reset] && (from < at || p.Next < delivered)
-	if from < 0 || (!first && !back) {
+	back := !q.has[reset] && (from < at || p.Next < delivered)
+	elsewhere := p.By != 0 && q.readElsewhere(from, delivered)
+	if from < 0 || (!first && !back && !elsewhere) {
 		return
 	}
 	switch w := t.watcherOf(e); {
 	case w == nil:
 	case back:
 		w.Passed(e.position(q, min(at, from), delivered))
+	case !first:
+		w.Passed(e.unseen(q, at, from))
 	case p.Commits && p.Commit > 0: // The client has read before, as Kafka's clients do, so its start is unknown.
 		w.Passed(e.position(q, min(p.Commit, from), from))
 	default:
-		w.Jumped(e.position(q, from, from))
+		w.Jumped(e.unseen(q, from, from))
 	}
 }
