@@ -58,13 +58,12 @@ type appender struct {
 // message is not stored, and a later message gets its offset.
 func (a *appender) Append(m *Message, w Waiter) { a.AppendTogether(unsafe.Slice(m, 1), w) }
 
-// StoredIn returns the queue into which Append would put a message now, see Placer.
-func (a *appender) StoredIn(m *Message) int32 {
-	probe := []Message{{Topic: m.Topic, QueueID: m.QueueID}}
-	if a.placer != nil && a.placer.Place(probe) {
-		a.placer.Unlock()
+// ParentOf returns Placer.Parent, or without a Placer the queue that the message names.
+func (a *appender) ParentOf(m *Message) int32 {
+	if a.placer == nil {
+		return m.QueueID
 	}
-	return probe[0].QueueID
+	return a.placer.Parent(m)
 }
 
 // Commit starts writing the appended messages to the log, and may return before they are written. The broker calls it

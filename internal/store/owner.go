@@ -35,6 +35,8 @@ type Placer interface {
 	// as soon as the messages have their offsets, or are refused.
 	Place(messages []Message) (locked bool)
 	Unlock()
+	// Parent returns the other queue into which Place may ever have put such a message, or else the message's own queue.
+	Parent(m *Message) int32
 }
 
 // State connects the store with the broker's other data, such as its topics, offsets and timed messages. Package

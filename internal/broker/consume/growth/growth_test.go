@@ -80,6 +80,9 @@ func TestPhases(t *testing.T) {
 		m.grow(8)
 		m.Pass(61 * time.Second)
 		m.want("2:3+7/4:3+7+0+0", "3")
+		for queue, parent := range map[int32]string{1: "1", 3: "1", 7: "3"} {
+			m.Want("parent", m.d.Redirector.Parent(&store.Message{Topic: "orders", QueueID: queue}), parent)
+		}
 	})
 	run(t, "the time counts only while the route has the queues", func(m *master) {
 		m.routeLost.Store(true)

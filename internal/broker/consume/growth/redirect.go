@@ -4,6 +4,8 @@
 package growth
 
 import (
+	"slices"
+
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/vsync"
@@ -49,6 +51,18 @@ func (r *Redirector) Place(messages []store.Message) (locked bool) {
 
 // Unlock implements store.Placer.
 func (r *Redirector) Unlock() { r.mu.RUnlock() }
+
+// Parent implements store.Placer.
+func (r *Redirector) Parent(m *store.Message) int32 {
+	if t := r.Topics.Get(m.Topic); t != nil {
+		for _, step := range slices.Backward(t.Growth) {
+			if m.QueueID >= step.From {
+				return m.QueueID % step.From
+			}
+		}
+	}
+	return m.QueueID
+}
 
 // hold sets whether a topic is in Redirector.held. When it returns, all messages that were redirected have their offsets.
 func (r *Redirector) hold(name string, held bool) {

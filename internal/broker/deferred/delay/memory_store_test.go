@@ -164,4 +164,5 @@ func (s *memoryStore) delivered(topic string, queueID int32) []message.Record {
 	return out
 }
 
-func (*memoryStore) StoredIn(m *store.Message) int32 { return m.QueueID }
+// ParentOf describes topics that have grown from two queues.
+func (*memoryStore) ParentOf(m *store.Message) int32 { return m.QueueID % 2 }

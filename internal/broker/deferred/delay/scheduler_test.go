@@ -409,3 +409,28 @@ func TestLostProgressRepeatsNothing(t *testing.T) {
 		b.want("T", 0, "a b c")
 	})
 }
+
+// A topic that is growing stores a message in the parent of its queue. After the crash, it no longer does.
+func TestLostProgressRepeatsNothingAfterAGrowth(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newBench(t)
+		b.s.outcome = func(m *store.Message) store.Status {
+			m.QueueID = b.s.ParentOf(m)
+			return store.OK
+		}
+		b.s.stage(1, "other", 0, "at physical offset 0")
+		b.s.stage(1, "T", 3, "a")
+		time.Sleep(5 * time.Second)
+		b.s.stage(1, "T", 3, "b")
+		b.stop()
+
+		b.s.outcome = nil
+		b.path += ".lost"
+		b.start()
+		defer b.stop()
+		time.Sleep(time.Minute)
+		b.want("T", 1, "a")
+		b.want("T", 3, "b")
+	})
+}

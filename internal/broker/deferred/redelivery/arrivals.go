@@ -60,7 +60,15 @@ func (a *arrivals) has(ctx context.Context, m *store.Message, waitedAt, due int6
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	name := store.QueueName{Topic: m.Topic, QueueID: a.store.StoredIn(m)}
+	found, err := a.searchLocked(ctx, m.QueueID, m, waitedAt, since)
+	if parent := a.store.ParentOf(m); !found && err == nil && parent != m.QueueID { // The topic may have been growing.
+		return a.searchLocked(ctx, parent, m, waitedAt, since)
+	}
+	return found, err
+}
+
+func (a *arrivals) searchLocked(ctx context.Context, queueID int32, m *store.Message, waitedAt, since int64) (bool, error) {
+	name := store.QueueName{Topic: m.Topic, QueueID: queueID}
 	if waitedAt == 0 { // Every ordinary message has 0 in the field that names the record, so the id must decide.
 		found := false
 		err := a.read(ctx, a.endOf(name), since, func(r *message.Record) {

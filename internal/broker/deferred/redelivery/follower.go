@@ -22,7 +22,7 @@ type Store interface {
 	ReadRecord(dst []byte, physicalOffset int64, r *message.Record) ([]byte, error)
 	ReadProperties(buffer []byte, physicalOffset int64, r *message.Record) ([]byte, error)
 	Append(m *store.Message, w store.Waiter)
-	StoredIn(m *store.Message) int32
+	ParentOf(m *store.Message) int32
 	Commit()
 	Sync() error
 	LogEnd() int64

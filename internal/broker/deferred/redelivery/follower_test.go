@@ -75,4 +75,4 @@ func TestQueueOffsetWithAFiller(t *testing.T) {
 
 func (*slowSlaves) LogEnd() int64 { return 0 }
 
-func (*slowSlaves) StoredIn(m *store.Message) int32 { return m.QueueID }
+func (*slowSlaves) ParentOf(m *store.Message) int32 { return m.QueueID }

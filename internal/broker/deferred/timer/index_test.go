@@ -578,4 +578,4 @@ func TestEndOfAUnitIsLost(t *testing.T) {
 	}
 }
 
-func (*fakeLog) StoredIn(m *store.Message) int32 { return m.QueueID }
+func (*fakeLog) ParentOf(m *store.Message) int32 { return m.QueueID }

@@ -186,4 +186,4 @@ func (f *javaFiles) checkFiles(t *testing.T, root string, readTime int64) {
 	}
 }
 
-func (*javaFiles) StoredIn(m *store.Message) int32 { return m.QueueID }
+func (*javaFiles) ParentOf(m *store.Message) int32 { return m.QueueID }
