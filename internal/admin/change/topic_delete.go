@@ -51,6 +51,9 @@ func (c *DeleteTopic) Describe(ctx context.Context, p *Plan) error {
 		p.doubt(err)
 		return nil
 	}
+	if !p.Target.IsWhole() {
+		p.Warnings = append(p.Warnings, safety.PartialDeletion(ctx, p.Admin, p.Target, c.Topic, masters)...)
+	}
 	spans, err := admin.Each("ask for the queues of topic "+c.Topic, masters, func(b admin.Broker) ([]topicadmin.QueueSpan, error) {
 		return topicadmin.RangesAt(ctx, p.Admin, b, c.Topic)
 	})

@@ -21,7 +21,7 @@ import (
 // The kinds of the warnings that count what a lower limit removes.
 const (
 	Loss    Kind = "loss"    // the brokers make the change
-	Refused Kind = "refused" // the brokers make the change only if it is forced, see admin.Force
+	Refused Kind = "refused" // the change is made only if it is forced, see admin.Force
 )
 
 // Costs is what the masters of a target have answered about a change, see protocol.PreviewChange. Java brokers and release

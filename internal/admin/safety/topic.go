@@ -113,6 +113,28 @@ func QueueChanges(ctx context.Context, a *admin.Conn, t admin.Target, topic stri
 	return append(NewChecker(ctx, a, t).Topic(ctx, topic, before, changed), unknown...)
 }
 
+// PartialDeletion returns the warnings about the keys of a topic that is deleted at the masters of a target.
+func PartialDeletion(ctx context.Context, a *admin.Conn, t admin.Target, topic string, masters []admin.Broker) Warnings {
+	before, _ := topicadmin.TopicConfigs(ctx, a, admin.Target{Cluster: t.Cluster}, topic) // The deletion reports what is wrong.
+	route, err := a.TopicRoute(ctx, topic)
+	if err != nil || len(before) <= len(masters) {
+		return nil
+	}
+	after := Configs{}
+	for _, q := range route.QueueDatas {
+		if cfg := before[q.BrokerName]; cfg != nil {
+			cfg.Perm = q.Perm // A drained broker group has no keys to lose.
+			after[q.BrokerName] = cfg.Clone()
+		}
+	}
+	for _, b := range masters {
+		if cfg := after[b.Name]; cfg != nil {
+			cfg.Perm = 0
+		}
+	}
+	return NewChecker(ctx, a, t).reordered(ctx, before, after)
+}
+
 func unreadable(changed Configs) Warnings {
 	for _, broker := range admin.SortedKeys(changed) {
 		cfg := changed[broker]
@@ -209,7 +231,7 @@ func (c *Checker) reordered(ctx context.Context, before, after Configs) Warnings
 		var text Text
 		switch why {
 		case attr.KeysOrdered:
-			if verdict := c.judgeOrder(ctx, after); verdict.Refusal != "" {
+			if verdict := c.judgeOrder(ctx, before, after); verdict.Refusal != "" {
 				return Warnings{{Refused, Say("the change could put messages out of order: %s", verdict.Refusal)}}
 			} else if len(verdict.Grows) > 0 {
 				return Warnings{{Growth, Say(
@@ -228,11 +250,14 @@ func (c *Checker) reordered(ctx context.Context, before, after Configs) Warnings
 }
 
 // judgeOrder asks a master what new settings do to the keys of an ordered topic. Without an answer, the verdict is empty.
-// The brokers check the change again when they get it.
-func (c *Checker) judgeOrder(ctx context.Context, after Configs) protocol.OrderVerdict {
+// The brokers check the change again when they get it, except for protocol.ProposedTopic.Switched.
+func (c *Checker) judgeOrder(ctx context.Context, before, after Configs) protocol.OrderVerdict {
 	change := &protocol.ProposedChange{Order: true}
+	was, will := writableQueues(before), writableQueues(after)
 	for broker, cfg := range after {
-		change.Topics = append(change.Topics, protocol.ProposeTopic(cfg, true, broker))
+		t := protocol.ProposeTopic(cfg, true, broker)
+		t.Switched = len(was) > 0 && len(will) > 0 && (was[broker] > 0) != (will[broker] > 0)
+		change.Topics = append(change.Topics, t)
 	}
 	body := javajson.Marshal(change, javajson.Standard)
 	masters, _ := c.a.Masters(ctx, admin.Target{Cluster: c.target.Cluster, All: true})

@@ -63,6 +63,9 @@ type ProposedTopic struct {
 	// Attributes has changes in the form of AttributeChanges. With Complete, it has all attributes instead.
 	Attributes map[string]string `json:"attributes,omitempty"`
 	Complete   bool              `json:"complete,omitempty"`
+	// Switched is true if producers gain or lose the topic at Brokers, and can use it elsewhere. A broker cannot tell
+	// that from its own request, which is the same if the whole topic is closed or deleted.
+	Switched bool `json:"switched,omitempty"`
 }
 
 // ProposeTopic returns the change that gives a topic the settings c. complete is ProposedTopic.Complete.

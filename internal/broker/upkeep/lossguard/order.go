@@ -98,7 +98,7 @@ func isOrdered(c *protocol.TopicConfig) bool {
 // movesKeys reports whether a change gives producers other queues at a broker group. before is nil if that lacks the topic.
 // A queue of a numbered topic counts as soon as it is readable, because it can never be removed again.
 func movesKeys(before *protocol.TopicConfig, t *protocol.ProposedTopic) bool {
-	return before == nil || t.WriteQueues != before.WriteQueueNums ||
+	return before == nil || t.Switched || t.WriteQueues != before.WriteQueueNums ||
 		(protocol.IsNumbered(before.Attributes) && t.ReadQueues > before.ReadQueueNums)
 }
 
