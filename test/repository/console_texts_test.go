@@ -81,7 +81,7 @@ func shownTexts(t *testing.T) []string {
 		t.Fatal(err)
 	}
 	files = slices.Concat(files, plans, stories, verdicts)
-	files = append(files, "../../internal/admin/replay/replay.go")
+	files = append(files, "../../internal/admin/replay/replay.go", "../../internal/admin/replay/refusal.go")
 	files = append(files, "../../internal/admin/messagesearch/report.go", "../../internal/admin/messagesearch/hints.go")
 	for _, name := range slices.Concat(files, rules, []string{"../../internal/admin/clusteradmin/outage.go", "../../internal/admin/clusteradmin/impairment.go"}) {
 		if !strings.HasSuffix(name, "_test.go") {

@@ -9,50 +9,39 @@ import (
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Refusal is the error for a group that cannot get copies through its retry topic. It wraps admin.ErrInvalid.
-type Refusal struct {
-	Group    string
-	Obstacle protocol.Obstacle
-	// Resets has commands that go back at least as far as the replay. It is empty if the history is not known so far.
-	Resets []string
+var reasons = map[protocol.Obstacle]safety.Text{
+	protocol.ObstacleBroadcast: safety.Say("it broadcasts, and the brokers keep no history of its members"),
+	protocol.ObstacleLite:      safety.Say("it reads lite topics, which have neither retries nor a history"),
+	protocol.ObstacleOrderly:   safety.Say("it consumes in order, and copies would break the order"),
+	protocol.ObstacleNoRetries: safety.Say("it reads no retry topic, like Kafka's clients and lite pull consumers"),
+	protocol.ObstacleNoMembers: safety.Say("no member is connected, and only members tell the brokers its filter, and whether it reads a retry topic. Start the corrected release first, unless it uses Kafka's clients or lite pull consumers"),
 }
 
-var reasons = map[protocol.Obstacle]string{
-	protocol.ObstacleBroadcast: "it broadcasts, and the brokers keep no history of its members",
-	protocol.ObstacleLite:      "it reads lite topics, which have neither retries nor a history",
-	protocol.ObstacleOrderly:   "it consumes in order, and copies would break the order",
-	protocol.ObstacleNoRetries: "it reads no retry topic, like Kafka's clients and lite pull consumers",
-	protocol.ObstacleNoMembers: "no member is connected, and only members tell the brokers its filter, and whether it reads a retry " +
-		"topic. Start the corrected release first, unless it uses Kafka's clients or lite pull consumers",
+func (r *Replay) cannot(because protocol.Obstacle) safety.Text {
+	return safety.Say("group %s cannot be replayed, because %s", r.Group, reasons[because])
 }
-
-func (e *Refusal) Error() string {
-	text := fmt.Sprintf("group %s cannot be replayed, because %s", e.Group, reasons[e.Obstacle])
-	if len(e.Resets) == 0 {
-		return text
-	}
-	return text + ". A reset goes back far enough, but also repeats all later messages: " + strings.Join(e.Resets, " && ")
-}
-
-// Unwrap returns admin.ErrInvalid.
-func (e *Refusal) Unwrap() error { return admin.ErrInvalid }
 
 // refusal returns why the group cannot get the consumed messages of some queues, or nil.
-func (r *Replay) refusal(queues []queue) *Refusal {
+func (r *Replay) refusal(queues []queue) error {
 	var found protocol.Obstacle
 	for _, q := range queues {
 		// A master that lacks the members knows less than the others.
-		if reasons[q.Obstacle] != "" && (found == "" || found == protocol.ObstacleNoMembers) {
+		if _, refused := reasons[q.Obstacle]; refused && (found == "" || found == protocol.ObstacleNoMembers) {
 			found = q.Obstacle
 		}
 	}
 	if found == "" {
 		return nil
 	}
-	return &Refusal{Group: r.Group, Obstacle: found, Resets: r.resets(queues)}
+	text := r.cannot(found)
+	if resets := strings.Join(r.resets(queues), " && "); resets != "" {
+		text = safety.Say("%s. A reset goes back far enough, but also repeats all later messages: %s", text, resets)
+	}
+	return safety.Refusal{Text: text}
 }
 
 // resets returns the commands that make the group consume all consumed messages of some queues again.

@@ -50,10 +50,10 @@ func (r *Replay) request() *protocol.HistoryHeader {
 	return &protocol.HistoryHeader{Group: r.Group, Topic: r.Topic, From: r.From.UnixMilli(), Until: r.Until.UnixMilli()}
 }
 
-// Describe implements change.Change. It returns a *Refusal if the group cannot get copies.
+// Describe implements change.Change. It returns a safety.Refusal if the group cannot get copies.
 func (r *Replay) Describe(ctx context.Context, p *change.Plan) error {
 	if r.From.After(r.Until) {
-		return admin.Invalid("the time of the replay ends at %s, before it begins", timeText(r.Until.UnixMilli()))
+		return safety.Refusal{Text: safety.Say("the time of the replay ends at %s, before it begins", timeText(r.Until.UnixMilli()))}
 	}
 	queues, err := r.history(ctx, p.Admin, p.Target)
 	if err != nil {
@@ -63,7 +63,7 @@ func (r *Replay) Describe(ctx context.Context, p *change.Plan) error {
 		return refusal
 	}
 	if !r.Next.isIn(queues) {
-		return admin.Invalid("cannot continue at %s, because group %s has not read that queue", r.Next, r.Group)
+		return safety.Refusal{Text: safety.Say("cannot continue at %s, because group %s has not read that queue", r.Next, r.Group)}
 	}
 	r.Spans = nil
 	r.Filtered = false
@@ -104,7 +104,7 @@ func (r *Replay) history(ctx context.Context, a *admin.Conn, t admin.Target) (qu
 	}
 	for i, history := range histories {
 		if history.Obstacle != "" {
-			return nil, &Refusal{Group: r.Group, Obstacle: history.Obstacle}
+			return nil, safety.Refusal{Text: r.cannot(history.Obstacle)}
 		}
 		for _, q := range history.Queues {
 			queues = append(queues, queue{q, masters[i]})
@@ -161,6 +161,9 @@ func (r *Replay) describeGaps(p *change.Plan, queues []queue) {
 			begin = min(begin, cmp.Or(q.Begin, begin))
 			end = max(end, q.End)
 		}
+	}
+	if absent := p.Admin.Absent(p.Target); len(absent) > 0 {
+		p.Warn(safety.Unchecked, safety.Say("the messages at %s are missing, because none of their brokers runs", admin.FirstOf(absent)))
 	}
 	if since > from {
 		p.Warn(safety.Unchecked, safety.Say("the history of group %s is complete only from %s on, so earlier messages may be missing",

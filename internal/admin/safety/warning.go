@@ -69,6 +69,13 @@ func UnreadMessages(n int64) Text {
 	return counted(n, Say("1 unread message"), Say("%d unread messages", n))
 }
 
+// Refusal is an error whose text the console can translate. It wraps admin.ErrInvalid.
+type Refusal struct{ Text }
+
+func (r Refusal) Error() string { return r.String() }
+
+func (r Refusal) Unwrap() error { return admin.ErrInvalid }
+
 // Warning is a consequence of a change that the user should know.
 type Warning struct {
 	Kind Kind

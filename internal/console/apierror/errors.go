@@ -15,6 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/console/display"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -68,6 +69,9 @@ func translated(p *display.Printer, args []any) []any {
 func Text(p *display.Printer, err error) string {
 	if e, ok := errors.AsType[*requestError](err); ok {
 		return p.T(e.format, translated(p, e.args)...)
+	}
+	if e, ok := errors.AsType[safety.Refusal](err); ok {
+		return e.In(p.T)
 	}
 	for _, absent := range Absences {
 		if text := p.T(absent.Error()); errors.Is(err, absent) && text != absent.Error() {

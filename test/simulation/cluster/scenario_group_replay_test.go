@@ -166,6 +166,23 @@ func TestReplayMissesNothingAcrossFailovers(t *testing.T) {
 	}
 }
 
+func TestReplaySaysThatABrokerGroupIsDown(t *testing.T) {
+	scenario(t, "one-replica", func(w *world) {
+		w.createGroup("billing", w.createTopic(topic{name: "released", queues: 2}))
+		job := &replay.Replay{Group: "billing", From: time.Now(), Until: time.Now()}
+		s := w.serverIn("master")
+		s.kill()
+		w.sleep(3 * time.Minute)
+		plan, err := change.Make(w.ctx, w.admin(), everywhere, job, change.Answer{})
+		w.must(err)
+		if err := plan.Check(); err == nil || !strings.Contains(err.Error(), "none of their brokers runs") {
+			w.failf("the check of the plan returns %v", err)
+		}
+		s.start()
+		w.awaitHealth()
+	})
+}
+
 func replayFaultyRelease(w *world) {
 	const pause = 40 * time.Second // is more than the history's inaccuracy
 	released := w.createTopic(topic{name: "released", queues: 2})
