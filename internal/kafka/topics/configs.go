@@ -184,8 +184,11 @@ func alteredHours(attributes map[string]string, edits []edit, brokerHours int64)
 			return 0, err
 		}
 	}
-	if s.compacted != compacted {
-		return 0, backend.Refuse(kerr.InvalidConfig, "%s cannot change to or from compact: create a new topic, and copy the records", cleanupPolicy)
+	if compacted && !s.compacted {
+		return 0, backend.Refuse(kerr.InvalidConfig, "%s cannot change from compact: create a new topic, and copy the records", cleanupPolicy)
+	}
+	if s.compacted && !compacted { // The topic cannot become compacted. It keeps all values, and so the last one of each key.
+		return protocol.EndlessRetention, nil
 	}
 	if !s.endless && !slices.ContainsFunc(edits, func(e edit) bool { return slices.Contains(timeSettings, e.Name) }) {
 		return hours, nil

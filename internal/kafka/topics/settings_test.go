@@ -64,6 +64,7 @@ func TestAlteredTimes(t *testing.T) {
 		brokerHours, want int64
 	}{
 		"a copy by MirrorMaker":        {nil, []edit{deleted("flush.ms"), deleted("of.tomorrow"), {Name: retention, Value: new("2592000000")}}, 72, 720},
+		"its source becomes compacted": {own, []edit{{Name: cleanupPolicy, Value: new("compact")}, deleted(retention)}, 72, protocol.EndlessRetention},
 		"back to the default":          {own, []edit{deleted(retention)}, 72, 168},
 		"the brokers keep longer":      {own, []edit{deleted(retention)}, 200, 0},
 		"another setting":              {nil, []edit{{Name: "segment.ms", Value: new("1")}}, 72, 0},

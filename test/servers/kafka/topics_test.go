@@ -163,7 +163,8 @@ func testTopicSettings(t *testing.T) {
 	w.wantSettings(topic, "plain", "retention.ms=363600000")
 	w.alterSetting(nil, "table", "retention.ms", "1")
 	w.wantSettings(topic, "table", "delete.retention.ms=172800000")
-	w.alterSetting(kerr.InvalidConfig, "plain", "cleanup.policy", "compact")
+	w.alterSetting(nil, "plain", "cleanup.policy", "compact")
+	w.wantSettings(topic, "plain", "cleanup.policy=delete", "retention.ms=-1")
 	w.alterSetting(kerr.InvalidConfig, "table", "cleanup.policy", "compact,delete")
 	w.alterSetting(kerr.UnknownTopicOrPartition, "missing", "retention.ms", "1")
 
