@@ -26,6 +26,9 @@ func (c *DeleteGroup) Subject() string {
 	return fmt.Sprintf("delete group %s, offsets %t", c.Group, c.Offsets)
 }
 
+// BoundTopics implements OfTopics. A group has no id, but its retry topic is deleted with it.
+func (c *DeleteGroup) BoundTopics() []string { return []string{protocol.RetryTopic(c.Group)} }
+
 // Execute implements Change.
 func (c *DeleteGroup) Execute(ctx context.Context, p *Plan) ([]admin.Broker, error) {
 	return groupadmin.DeleteGroup(ctx, p.Admin, p.Target, c.Group, c.Offsets)
@@ -120,6 +123,9 @@ type DeleteOffsets struct {
 
 // Subject implements Change.
 func (c *DeleteOffsets) Subject() string { return "delete offsets " + c.Group + " " + c.Topic }
+
+// BoundTopics implements OfTopics.
+func (c *DeleteOffsets) BoundTopics() []string { return []string{c.Topic} }
 
 // Describe implements Change.
 func (c *DeleteOffsets) Describe(ctx context.Context, p *Plan) (err error) {

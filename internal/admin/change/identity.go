@@ -14,8 +14,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 )
 
-// ofTopics is a Change whose token holds only for the topics for which it was made.
-type ofTopics interface{ topics() []string }
+// OfTopics is a Change whose token holds only for the topics for which it was made.
+type OfTopics interface{ BoundTopics() []string }
 
 // sample is the state of the queue by which a topic is recognized at one broker.
 type sample struct {
@@ -26,12 +26,12 @@ type sample struct {
 // identifyTopics marks the topics of the change. It returns false if the answered plan has seen other ones.
 // Errors are ignored, because Describe reports the brokers that cannot be asked.
 func (p *Plan) identifyTopics(ctx context.Context) (same bool) {
-	c, ok := p.change.(ofTopics)
+	c, ok := p.change.(OfTopics)
 	if !ok || p.answer.all {
 		return true
 	}
 	same = true
-	for _, topic := range c.topics() {
+	for _, topic := range c.BoundTopics() {
 		masters, _ := p.Admin.MastersOfTopic(ctx, p.Target, topic)
 		samples, _ := admin.Each("ask for the queues of topic "+topic, masters, func(b admin.Broker) (*sample, error) {
 			earlier, _ := p.earlierSample(topic, b)

@@ -45,7 +45,8 @@ func (c *Move) Subject() string {
 	return subject
 }
 
-func (c *Move) topics() []string {
+// BoundTopics implements OfTopics.
+func (c *Move) BoundTopics() []string {
 	if c.Source != "" {
 		return c.Topics
 	}

@@ -21,7 +21,8 @@ type DeleteTopic struct{ Topic string }
 // Subject implements Change.
 func (c *DeleteTopic) Subject() string { return "delete topic " + c.Topic }
 
-func (c *DeleteTopic) topics() []string { return []string{c.Topic} }
+// BoundTopics implements OfTopics.
+func (c *DeleteTopic) BoundTopics() []string { return []string{c.Topic} }
 
 // Execute implements Change.
 func (c *DeleteTopic) Execute(ctx context.Context, p *Plan) ([]admin.Broker, error) {

@@ -87,6 +87,9 @@ type resending struct {
 // Subject implements change.Change.
 func (r *resending) Subject() string { return "resend " + r.in.Group }
 
+// BoundTopics implements change.OfTopics.
+func (r *resending) BoundTopics() []string { return []string{protocol.DeadLetterTopic(r.in.Group)} }
+
 // Describe implements change.Change.
 func (r *resending) Describe(ctx context.Context, p *change.Plan) (err error) {
 	c, group := r.c, r.in.Group
