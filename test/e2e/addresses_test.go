@@ -133,7 +133,7 @@ func testRecoveredServerChangesItsAddress(t *testing.T) {
 		s.kill()
 	}
 	data := c.servers[0].data
-	if r := run(t, "", "cluster", "recover", "--data", data); r.code != 0 {
+	if r := run(t, "", "cluster", "recover", "--yes", "--data", data); r.code != 0 {
 		t.Fatal(r.err)
 	}
 	c.servers = []*server{start(t, setup{command: "server", data: data})}

@@ -619,7 +619,7 @@ func testPlacementOutlastsRecovery(t *testing.T) {
 	for _, s := range c.servers {
 		s.kill()
 	}
-	mustRun(t, "", "cluster", "recover", "--data", c.servers[0].data)
+	mustRun(t, "", "cluster", "recover", "--yes", "--data", c.servers[0].data)
 	for _, s := range c.servers[1:] {
 		if err := os.RemoveAll(filepath.Join(s.data, "controller")); err != nil {
 			t.Fatal(err)

@@ -32,13 +32,16 @@ func testClusterRecover(t *testing.T) {
 		r := run(t, "", append([]string{"cluster"}, args...)...)
 		return r.err + r.out
 	}
-	if out := cluster("recover", "--data", first.data); !strings.Contains(out, "runs: if it is to continue") {
+	if out := cluster("recover", "--yes", "--data", first.data); !strings.Contains(out, "runs: if it is to continue") {
 		t.Errorf("cluster recover while the others run: %s", out)
 	}
 	for _, s := range others {
 		s.kill()
 	}
-	if out := cluster("recover", "--data", first.data); !strings.Contains(out, "with --join "+first.nameServer) {
+	if out := cluster("recover", "--data", first.data); !strings.Contains(out, "with --yes") {
+		t.Fatalf("cluster recover without a terminal: %s", out)
+	}
+	if out := cluster("recover", "--yes", "--data", first.data); !strings.Contains(out, "with --join "+first.nameServer) {
 		t.Fatalf("cluster recover: %s", out)
 	}
 	first.startReady()
@@ -99,7 +102,7 @@ func testSmallerRecoveryStops(t *testing.T) {
 		s.kill()
 	}
 	recoverAndGrow := func(first *server, size int) *cluster {
-		mustRun(t, "", "cluster", "recover", "--data", first.data)
+		mustRun(t, "", "cluster", "recover", "--yes", "--data", first.data)
 		first.startReady()
 		c := &cluster{t: t, servers: []*server{first}}
 		for len(c.servers) < size {

@@ -89,7 +89,7 @@ func testTwoCopiesFollowGrowthAndRecovery(t *testing.T) {
 	for _, s := range c.servers {
 		s.kill()
 	}
-	mustRun(t, "", "cluster", "recover", "--data", first.data)
+	mustRun(t, "", "cluster", "recover", "--yes", "--data", first.data)
 	first.startReady()
 	acceptedBy(t, first, "after the recovery")
 	time.Sleep(time.Minute)

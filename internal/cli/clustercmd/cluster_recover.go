@@ -39,10 +39,9 @@ func newClusterRecover() *cobra.Command {
 			if err := command.BecomeOwner(data); err != nil {
 				return err
 			}
-			if confirm.Needed(cmd) {
-				if err := confirm.Ask(cmd, "Are all other servers stopped, and most of them lost for good?"); err != nil {
-					return err
-				}
+			const question = "Messages that only other servers have may be lost. Are all of them stopped, and most lost for good?"
+			if err := confirm.Require(cmd, question); err != nil {
+				return err
 			}
 			var others command.Connection
 			if err := others.Use(command.NamedCluster{}); err != nil {
@@ -68,6 +67,6 @@ func newClusterRecover() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&data, "data", command.DefaultData, "data `directory` of the server")
-	confirm.AddTo(cmd)
+	confirm.AddForLoss(cmd)
 	return cmd
 }
