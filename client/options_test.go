@@ -120,7 +120,7 @@ func TestErrorText(t *testing.T) {
 		{wrap("send", "a:1", fmt.Errorf("a:1: %w", remoting.ErrClosed)), CodeConnect, "send at a:1: no connection: connection closed"},
 		{wrap("send", "a:1", context.DeadlineExceeded), CodeTimeout, "send at a:1: no response in time: context deadline exceeded"},
 		{wrap("send", "", context.Canceled), CodeClient, "send: context canceled"},
-		{wrap("ask", "", route.ErrNoNameServer), CodeNoNameServer, "ask: no name server: no name server answers"},
+		{wrap("ask", "", route.ErrNoNameServer), CodeNoNameServer, "ask: no name server: no name server can be used"},
 		{wrap("send", "a:1", errors.New("reset")), CodeConnect, "send at a:1: no connection: reset"},
 		{invalid("close", errors.Join(errors.New("one"), wrap("commit", "", context.DeadlineExceeded))), CodeTimeout,
 			"close: one\ncommit: no response in time: context deadline exceeded"},

@@ -22,7 +22,7 @@ func (a *Conn) Nodes(ctx context.Context, t Target) ([]Node, error) {
 	if n, ok := a.detours.unlisted.Load(t.Broker); ok {
 		return []Node{n.(Node)}, nil
 	}
-	info, err := a.Clusters(ctx)
+	info, _, noLeader, err := a.clusters(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -42,7 +42,7 @@ func (a *Conn) Nodes(ctx context.Context, t Target) ([]Node, error) {
 		if _, err := MastersOf(info, t); err != nil { // names what exists
 			return nil, err
 		}
-		return nil, fmt.Errorf("no broker is registered%s", InCluster(t.Cluster))
+		return nil, noBroker(t.Cluster, noLeader)
 	}
 	slices.SortFunc(nodes, func(a, b Node) int {
 		return cmp.Or(cmp.Compare(a.Cluster, b.Cluster), cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))

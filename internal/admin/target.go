@@ -73,18 +73,19 @@ func (b Broker) String() string {
 
 // Clusters returns all brokers and clusters.
 func (a *Conn) Clusters(ctx context.Context) (*protocol.ClusterInfo, error) {
-	info, _, err := a.clusters(ctx)
+	info, _, _, err := a.clusters(ctx)
 	return info, err
 }
 
 // clusters is like Clusters, but also returns the groups that are unreachable (see Broker.Unreachable).
-func (a *Conn) clusters(ctx context.Context) (info *protocol.ClusterInfo, stopped []Broker, err error) {
+// noLeader is true if no broker is registered, and the controllers have no leader.
+func (a *Conn) clusters(ctx context.Context) (info *protocol.ClusterInfo, stopped []Broker, noLeader bool, err error) {
 	resp, err := a.AskNameServer(ctx, &remoting.Command{Code: protocol.GetBrokerClusterInfo})
 	if err != nil {
-		return nil, nil, fmt.Errorf("ask for the clusters: %w", err)
+		return nil, nil, false, fmt.Errorf("ask for the clusters: %w", err)
 	}
 	if info, err = Read[protocol.ClusterInfo](resp, "the clusters"); err != nil {
-		return nil, nil, err
+		return nil, nil, false, err
 	}
 	shared := resp.Fields.Text(protocol.SharedField) != ""
 	absent, _ := url.ParseQuery(resp.Fields.Text(protocol.AbsentField)) // What is invalid is left out.
@@ -97,7 +98,16 @@ func (a *Conn) clusters(ctx context.Context) (info *protocol.ClusterInfo, stoppe
 	}
 	a.shared.Store(shared)
 	a.noteAbsent(absent)
-	return info, stopped, nil
+	// An outdated name server either lists a group without a master, or reaches no leader.
+	return info, stopped, route.IsOutdated(resp) && len(info.BrokerAddrTable) == 0, nil
+}
+
+// noBroker returns the error for a cluster without a registered broker.
+func noBroker(cluster string, noLeader bool) error {
+	if noLeader {
+		return errors.New("no broker is registered, because the controllers have no leader: a majority of the servers must run")
+	}
+	return fmt.Errorf("no broker is registered%s", InCluster(cluster))
 }
 
 // Masters returns the masters of a target, sorted by name. It is an error if no broker is registered. A group that has brokers but no master
@@ -131,7 +141,7 @@ func (a *Conn) ReadAddr(b route.Broker) string {
 }
 
 func (a *Conn) masters(ctx context.Context, t Target) ([]Broker, *protocol.ClusterInfo, error) {
-	info, stopped, err := a.clusters(ctx)
+	info, stopped, noLeader, err := a.clusters(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -162,7 +172,7 @@ func (a *Conn) masters(ctx context.Context, t Target) ([]Broker, *protocol.Clust
 		return nil, nil, err
 	}
 	if len(masters) == 0 {
-		return nil, nil, fmt.Errorf("no broker is registered%s", InCluster(t.Cluster))
+		return nil, nil, noBroker(t.Cluster, noLeader)
 	}
 	for _, b := range stopped {
 		if t.Has(b) && info.ClusterAddrTable[b.Cluster] != nil {

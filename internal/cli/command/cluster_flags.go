@@ -20,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/routing/route"
+	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -61,6 +62,9 @@ func (f *ClusterFlags) Open() (*admin.Conn, func(), error) {
 
 // Explain adds the remedy to errors that a user can fix.
 func (c *Connection) Explain(err error) error {
+	if clusterkey.IsMismatch(err) {
+		return fmt.Errorf("%w: give the command the key of the servers, in GODDARD_CLUSTER_KEY_FILE or with 'goddard context login'", err)
+	}
 	if remedy := c.addressRemedy(err); remedy != "" {
 		return fmt.Errorf("%w: %s", err, remedy)
 	}

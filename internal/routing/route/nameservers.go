@@ -31,8 +31,9 @@ type Caller interface {
 	Call(ctx context.Context, addr string, req *remoting.Command) (*remoting.Command, error)
 }
 
-// ErrNoNameServer is wrapped by the error of a request to which no name server responded.
-var ErrNoNameServer = errors.New("no name server answers")
+// ErrNoNameServer is wrapped by the error of a request to which no name server responded. They may run, and have
+// failed only the check of a certificate or of the cluster key.
+var ErrNoNameServer = errors.New("no name server can be used")
 
 const (
 	// listInterval is the interval at which the lists of name servers are fetched from Addresses.ListURLs.
