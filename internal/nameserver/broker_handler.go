@@ -35,6 +35,7 @@ type brokerHandler struct {
 	notify          func(*minIDChange)
 	metrics         *metrics
 	log             *slog.Logger
+	open            string         // see Deps.Open
 	mixing          faultlog.Fault // see warnIfMixing
 	clashing        faultlog.Fault
 }
@@ -272,6 +273,9 @@ func (h *brokerHandler) clusterInfo(x *remoting.Exchange) (*remoting.Command, er
 	}
 	if clashes := h.table.recentClashes(time.Now()); len(clashes) > 0 {
 		resp.Fields.Add(protocol.ClashField, clashes.Encode())
+	}
+	if h.open != "" {
+		resp.Fields.Add(protocol.OpenField, h.open)
 	}
 	return mark(resp, shared), nil
 }

@@ -15,14 +15,14 @@ import (
 
 // routes returns the handlers of all requests. Handlers that write to disk run on a pool, as do queries that wait for registrations. The others only
 // access memory and run on the goroutine that reads the connection, in the order of the requests.
-func (s *Server) routes() []router.Route {
+func (s *Server) routes(open string) []router.Route {
 	cfg := s.config.Load()
 	disk := router.NewPool(router.PoolConfig{Name: "default", Workers: cfg.Pool.Workers, Capacity: cfg.Pool.Capacity})
 	// All of these wait for the same registrations, so more workers would not answer them earlier.
 	waiting := router.NewPool(router.PoolConfig{Name: "query", Workers: 4, Capacity: 50000, ForClient: true})
 	query := s.masterCheck.query
 	broker := &brokerHandler{config: s.config, table: s.table, kv: s.kv, unregistrations: s.unregistrations, conns: s.conns,
-		metadata: s.sharedKV.store, known: s.knownGroups, notify: s.notify, metrics: s.metrics, log: s.log}
+		metadata: s.sharedKV.store, known: s.knownGroups, notify: s.notify, metrics: s.metrics, log: s.log, open: open}
 	topic := &topicHandler{config: s.config, table: s.table, kv: s.kv, metrics: s.metrics, started: s.started, log: s.log}
 	topic.defined = func(name string) string {
 		return definedQueues(s.sharedKV.store, name, s.masterCheck.missingGroups())

@@ -49,6 +49,8 @@ type Deps struct {
 	Routes []router.Route
 	// Gate checks the access rights of callers. The name server sets its field Key.
 	Gate router.Gate
+	// Open is the value of protocol.OpenField, or "" for none.
+	Open string
 	// HTTP2 serves a gRPC client that has connected to this port. If it is nil, such clients are refused.
 	HTTP2 func(net.Conn)
 }
@@ -151,7 +153,7 @@ func New(cfg Config, d Deps) (_ *Server, err error) {
 	wire.ConnClosed = s.connClosed
 	wire.HTTP2 = d.HTTP2
 	wire.ProxyProtocolFrom, _ = remoting.ParseAddresses(cfg.Listen.ProxyProtocol) // Validate has checked the addresses.
-	s.router = router.New(router.Config{Logger: log, Role: "nameserver", Gate: d.Gate}, addRoutes(s.routes(), d.Routes))
+	s.router = router.New(router.Config{Logger: log, Role: "nameserver", Gate: d.Gate}, addRoutes(s.routes(d.Open), d.Routes))
 	s.server = remoting.NewServer(s.router, wire)
 	return s, nil
 }

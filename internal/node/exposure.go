@@ -13,6 +13,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // NetworkHost returns a host beyond loopback on which the process listens, and whether there is one. The HTTP port does
@@ -47,6 +48,12 @@ func (c *Config) NetworkHost() (host string, found bool) {
 		return "", false
 	}
 	return cmp.Or(hosts[i], "all addresses"), true
+}
+
+// isOpen reports whether the process serves everybody in the network.
+func (n *node) isOpen() bool {
+	_, reachable := n.cfg.NetworkHost()
+	return reachable && n.users.Guard().Mode() != protocol.AccessOn
 }
 
 func beyondLoopback(host string) bool {

@@ -11,7 +11,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/findings"
 	"github.com/goddard-mq/goddard/internal/node/judge"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
-	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // JudgeInterval is the usual value of Config.JudgeEvery.
@@ -41,7 +40,7 @@ func (n *node) reportFindings(q findings.Query) findings.Report {
 	r.CertificateEnd = n.tls.FirstExpiry()
 	r.AuthorityEnd = n.tls.AuthorityEnd()
 	r.Unnamed = n.tls.Unnamed(n.advertised())
-	if _, reachable := n.cfg.NetworkHost(); reachable && n.users.Guard().Mode() != protocol.AccessOn {
+	if n.isOpen() {
 		r.Open, r.OpenByChoice = true, n.cfg.AccessDeclined
 	}
 	if brokers := n.local.all(); len(brokers) > 0 {

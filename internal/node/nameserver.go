@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strconv"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/nameserver"
@@ -37,6 +38,10 @@ func (n *node) startNameServer(context.Context) (err error) {
 		n.diagnostics.Routes(),
 		n.mirror.Routes(),
 	)
+	open := ""
+	if n.cfg.Broker == nil && n.isOpen() { // Other servers report that with their findings.
+		open = strconv.FormatBool(n.cfg.AccessDeclined)
+	}
 	dir, _ := filepath.Split(n.cfg.NameServer.Files.KV)
 	s, err := nameserver.New(*n.cfg.NameServer, nameserver.Deps{
 		FS:        n.protect(n.cfg.Env.FS(), dir),
@@ -48,6 +53,7 @@ func (n *node) startNameServer(context.Context) (err error) {
 		Gate:      n.gate(),
 		Memory:    n.cfg.Memory,
 		Routes:    routes,
+		Open:      open,
 		HTTP2:     n.adoptGRPC(),
 	})
 	if err != nil {

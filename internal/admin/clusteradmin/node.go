@@ -167,6 +167,8 @@ type NameServerState struct {
 	Addr     string
 	Responds bool
 	Outdated bool // it lacks a master, or has no contact with the leader of the controllers
+	// Open is the value of protocol.OpenField.
+	Open string `json:"-"`
 	// Untrusted is as in NodeInfo.
 	Untrusted *tls.CertificateVerificationError `json:"-"`
 	// Clashes maps broker names to the addresses of brokers that are refused, because another cluster has the name.
@@ -192,6 +194,7 @@ func NameServerStates(ctx context.Context, a *admin.Conn) ([]NameServerState, er
 			if err == nil {
 				states[i].Clashes, _ = url.ParseQuery(resp.Fields.Text(protocol.ClashField)) // It returns the valid pairs.
 				states[i].Groups = registeredGroups(resp)
+				states[i].Open = resp.Fields.Text(protocol.OpenField)
 			}
 		})
 	}

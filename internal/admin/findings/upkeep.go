@@ -40,8 +40,12 @@ func (j *judgement) upkeep() {
 
 // openServers adds one finding for the servers that serve everybody in the network.
 func (j *judgement) openServers() {
+	reports := slices.Clone(j.Reports)
+	for _, s := range j.NameServers {
+		reports = append(reports, Report{Addr: s.Addr, Open: s.Open != "", OpenByChoice: s.Open == "true"})
+	}
 	var unchosen []string
-	for _, r := range j.Reports {
+	for _, r := range reports {
 		if r.Open && !r.OpenByChoice {
 			unchosen = append(unchosen, r.Addr)
 		}
@@ -51,7 +55,7 @@ func (j *judgement) openServers() {
 		j.add(OpenToNetwork, Warning, OfCluster, j.clusterName(), "doctor",
 			j.Say("Whoever reaches %s can read and delete everything. Start with --auth, or with --auth=off if you trust the network.",
 				strings.Join(unchosen, ", ")))
-	} else if slices.ContainsFunc(j.Reports, func(r Report) bool { return r.Open }) {
+	} else if slices.ContainsFunc(reports, func(r Report) bool { return r.Open }) {
 		j.add(OpenToNetwork, Notice, OfCluster, j.clusterName(), "doctor",
 			j.Say("With --auth=off, whoever reaches the servers can read and delete everything."))
 	}

@@ -30,6 +30,10 @@ const AbsentField = "goddardAbsent"
 // has. Its value maps each such name to the address of a refused broker, encoded like AbsentField.
 const ClashField = "goddardClash"
 
+// OpenField is in that response if a name server without a broker serves everybody in the network. Its value is "true" if
+// the server has --auth=off for that, and otherwise "false".
+const OpenField = "goddardOpenByChoice"
+
 // Scope holds header fields that Goddard's tools add to a request in order to have the controllers decide a change.
 // It is used with the requests that change topics (17, 215), consumer groups (200, 207) and settings (25), and with
 // APPLY_DEFINITIONS.

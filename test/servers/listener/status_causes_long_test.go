@@ -10,6 +10,7 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -21,6 +22,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/testcluster/testcert"
 	"github.com/goddard-mq/goddard/internal/testcluster/testsite"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -346,6 +348,9 @@ func newOutage(t *testing.T) *outage {
 	o.Edit = func(host string, code int32, resp *remoting.Command) {
 		if code == protocol.GetFindings && !o.showsOpen.Load() {
 			resp.Body = bytes.ReplaceAll(resp.Body, []byte(`"open":true`), []byte(`"open":false`))
+		}
+		if !o.showsOpen.Load() {
+			resp.Fields = slices.DeleteFunc(resp.Fields, func(f header.Field) bool { return string(f.Key) == protocol.OpenField })
 		}
 		if edit := o.edit.Load(); edit != nil {
 			(*edit)(host, code, resp)
