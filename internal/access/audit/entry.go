@@ -20,7 +20,7 @@ type Entry struct {
 	Object  string          `json:"object,omitempty" doc:"what it was done to"`
 	Details json.RawMessage `json:"details,omitempty" doc:"parameters of the request, without passwords and message bodies"`
 	Error   string          `json:"error,omitempty" doc:"why it failed; empty if it succeeded"`
-	Via     string          `json:"via,omitempty" doc:"entry point: console, remoting, grpc, tls or server"`
+	Via     string          `json:"via,omitempty" doc:"entry point: console, remoting, grpc, kafka, tls or server"`
 	Refused bool            `json:"refused,omitempty" doc:"access control or TLS has refused it, or would have in log-only mode"`
 
 	// Repeats says how often a client can cause such entries.

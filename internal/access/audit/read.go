@@ -20,7 +20,7 @@ type Filter struct {
 	Since   time.Time `json:"since" doc:"entries of then or later"`
 	Until   time.Time `json:"until" doc:"entries before"`
 	User    string    `json:"user" doc:"entries of this user"`
-	Via     string    `json:"via" enum:"console|remoting|grpc|tls|server" doc:"entries of this entry point"`
+	Via     string    `json:"via" enum:"console|remoting|grpc|kafka|tls|server" doc:"entries of this entry point"`
 	Refused bool      `json:"refused" doc:"only what was refused or has failed"`
 }
 
