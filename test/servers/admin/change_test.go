@@ -15,6 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -107,6 +108,30 @@ func TestHarmlessResetSkipsNothing(t *testing.T) {
 		_, err := p.Apply(t.Context())
 		c.must(err)
 		c.items("afterwards", c.plan(&change.DeleteTopic{Topic: "T"}).Lost, "unread G 1")
+	})
+}
+
+func TestAnswerDoesNotCoverTheRetriesOfALaterGroup(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		c := start(t)
+		create := func() {
+			c.commit(0, 2)
+			retries := protocol.NewTopicConfig(protocol.RetryTopic("G"))
+			c.ask(topicadmin.TopicRequest(retries))
+			send := &protocol.SendRequest{ProducerGroup: []byte("P"), Topic: []byte(retries.TopicName), DefaultTopic: []byte{}}
+			c.ask(&remoting.Command{Code: protocol.SendMessageV2, Header: send, Body: []byte("body")})
+			time.Sleep(time.Second) // for the route
+		}
+		create()
+		p := c.plan(&change.DeleteGroup{Group: "G", Offsets: true})
+		c.must(p.Accept(t.Context()))
+		_, err := p.Apply(t.Context())
+		c.must(err)
+		create()
+		c.must(p.Accept(t.Context()))
+		if p.Check() == nil {
+			t.Error("the answer covers the later group")
+		}
 	})
 }
 

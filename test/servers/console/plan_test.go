@@ -185,7 +185,15 @@ func TestResendSelectsExactlyAndOnce(t *testing.T) {
 		t.Errorf("a second resend of the message: %d %s", status, text)
 	}
 	r.must("POST", single, map[string]any{"group": "billing", "again": true}, nil)
-	r.unconfirmed("DELETE", "/dead-letters/billing", nil, 2)
+	deletion := "/dead-letters/billing?confirm=" + r.unconfirmed("DELETE", "/dead-letters/billing", nil, 2).Token
+
+	// Neither token holds for later dead letters at the same offsets.
+	r.must("DELETE", deletion, nil, nil)
+	fail(1, "timeout")
+	r.unconfirmed("DELETE", deletion, nil, 1)
+	if status, text := r.call("POST", resend, map[string]any{"confirm": preview.Plan.Token}, nil); !strings.Contains(text, "another change") {
+		t.Errorf("a resend with the old token: %d %s", status, text)
+	}
 }
 
 func TestAuditLogShowsAPasswordReset(t *testing.T) {

@@ -213,6 +213,12 @@ var causes = []cause{
 		o.Start(withSettings("server --auth= --set brokerName=broker-a --listener "+outside, []string{"aclEnable=false"})...)
 		o.define()
 	}},
+	{findings.OpenToNetwork, findings.Warning, "a name server without a broker has --auth=log", "", func(o *outage) {
+		o.showsOpen.Store(true)
+		o.nameServers += ";" + testsite.Host(1) + ":9876"
+		o.single("namesrvAddr=" + o.nameServers)
+		o.Start("nameserver", "--auth=log")
+	}},
 	{findings.UpgradeOpen, findings.Notice, "a broker reports an earlier format", "", func(o *outage) {
 		o.single()
 		o.reportState(protocol.FinishedFormatKey, "9")

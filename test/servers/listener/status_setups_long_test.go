@@ -215,6 +215,21 @@ func testLeaderWithoutBroker(t *testing.T) {
 	}
 }
 
+func TestCommandsNameALostMajority(t *testing.T) { virtual.Test(t, testCommandsNameALostMajority) }
+
+func testCommandsNameALostMajority(t *testing.T) {
+	o := newOutage(t)
+	o.cluster()
+	o.crash(o.Servers[1], o.Servers[2])
+	o.restart(o.Servers[0], time.Second)
+	time.Sleep(time.Minute)
+	for _, line := range []string{"group list", "user list"} {
+		if _, errOut, code := o.command(t.Context(), line); code != 1 || !strings.Contains(errOut, "majority") {
+			t.Errorf("%s: exit code %d, %s", line, code, errOut)
+		}
+	}
+}
+
 func TestStatusWithFixedRoles(t *testing.T) { virtual.Test(t, testStatusWithFixedRoles) }
 
 func testStatusWithFixedRoles(t *testing.T) {
