@@ -13,6 +13,9 @@ import (
 	"github.com/spf13/pflag"
 )
 
+// otherName has, by typed name, the flag with the same meaning. It takes precedence over flags that only look similar.
+var otherName = map[string]string{"to": "until", "end": "until", "until": "to"}
+
 // SuggestFlags adds the flags that the user may have meant to the error for an unknown flag of cmd. all is the tree of
 // all commands.
 func SuggestFlags(all, cmd *cobra.Command, err error) error {
@@ -21,6 +24,9 @@ func SuggestFlags(all, cmd *cobra.Command, err error) error {
 		return err
 	}
 	meant := func(flag string) bool { return resembles(unknown.GetSpecifiedName(), flag) }
+	if other := otherName[unknown.GetSpecifiedName()]; cmd.Flags().Lookup(other) != nil {
+		meant = func(flag string) bool { return flag == other }
+	}
 	if unknown.GetSpecifiedShortnames() != "" {
 		meant = func(flag string) bool { return abbreviates(all, unknown.GetSpecifiedName(), flag) }
 	}
