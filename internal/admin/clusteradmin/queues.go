@@ -70,6 +70,7 @@ func PlanExpand(ctx context.Context, a *admin.Conn, t admin.Target, topic string
 		queues = highest
 	}
 	var changes []topicadmin.QueueChange
+	var present []string
 	for _, b := range masters {
 		c := topicadmin.QueueChange{Broker: b, To: queues, Config: configs[b.Name]}
 		if c.Config != nil {
@@ -81,9 +82,14 @@ func PlanExpand(ctx context.Context, a *admin.Conn, t admin.Target, topic string
 		if c.From < queues {
 			changes = append(changes, c)
 		}
+		present = append(present, fmt.Sprintf("%d at %s", c.From, b.Name))
 	}
 	if len(changes) == 0 {
-		return nil, nil, admin.Invalid("topic %s already has %d queues or more at each broker", topic, queues)
+		text := fmt.Sprintf("topic %s already has %d queues or more at each broker: %s", topic, queues, admin.FirstOf(present))
+		if ordered && len(configs) == 1 && 2*highest <= protocol.MaxGrownQueues {
+			text += fmt.Sprintf(". Only a multiple can keep its order, and the next one is %d", 2*highest)
+		}
+		return nil, nil, admin.Invalid("%s", text)
 	}
 	warnings := safety.QueueChanges(ctx, a, t, topic, changes)
 	return changes, warnings, warnings.Incomplete()
@@ -130,15 +136,18 @@ func Expand(ctx context.Context, a *admin.Conn, topic string, changes []topicadm
 			readable.Perm &^= protocol.PermWrite
 			readable.Attributes = attributes
 		}
-		if err := topicadmin.SetTopicAt(ctx, a, &b, readable); err != nil {
-			return err
+		err := topicadmin.SetTopicAt(ctx, a, &b, readable)
+		if refusal, ok := errors.AsType[*protocol.Error](err); ok && refusal.Code != protocol.ServiceNotAvailable {
+			return err // After any other failure, the broker may have made the change.
+		} else if err != nil {
+			return unfinishedGrowth(err)
 		}
 		c.Broker = b // another master after a failover
 		if err := prepareReaders(ctx, a, c, readers, topic); err != nil {
-			return fmt.Errorf("the new queues can be read, but not written yet: %w", err)
+			return unfinishedGrowth(err)
 		}
 		if err := topicadmin.GrowTopicAt(ctx, a, &b, final, c.Settle); err != nil {
-			return err
+			return unfinishedGrowth(err)
 		}
 		topicadmin.AwaitRoute(ctx, a, final, []admin.Broker{b})
 		return nil
@@ -147,6 +156,10 @@ func Expand(ctx context.Context, a *admin.Conn, topic string, changes []topicadm
 		err = errors.Join(err, failed)
 	}
 	return done, err
+}
+
+func unfinishedGrowth(cause error) error {
+	return fmt.Errorf("the growth is unfinished, so repeat the change when this fault is gone: %w", cause)
 }
 
 func queueBrokers(changes []topicadmin.QueueChange) []admin.Broker {

@@ -219,7 +219,7 @@ func (d *topicDescription) print(cmd *cobra.Command) error {
 	} else if d.lacksQueues {
 		size += ", without the brokers that have failed"
 	}
-	details := render.Lines(retentionLines(d.Brokers) + growthLines(d.Brokers))
+	details := render.Lines(retentionLines(d.Brokers) + growthLines(d.Topic, d.Brokers))
 	if _, err := render.Fprintf(out, "Topic %s: %s\n%s\n", d.Topic, size, details); err != nil {
 		return err
 	}

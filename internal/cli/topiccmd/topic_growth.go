@@ -34,10 +34,15 @@ func growthOf(cfg *protocol.TopicConfig) *growthState {
 	return &growthState{From: last.From, Phase: last.Phase, SettleSeconds: last.Settle.Seconds(), ParentEnds: last.Ends}
 }
 
-// growthLines returns a line for each broker at which the topic has grown.
-func growthLines(brokers []topicAtBroker) (lines string) {
+// growthLines returns a line for each broker at which a topic has grown, or has queues that take no messages.
+func growthLines(topic string, brokers []topicAtBroker) (lines string) {
 	for _, b := range brokers {
 		switch g := b.Growth; {
+		case b.ReadQueues > b.WriteQueues:
+			lines += fmt.Sprintf("Unfinished: %s has %d queues, but only %d take messages.\n"+
+				"  To finish a growth:    goddard topic expand %[4]s --broker %[1]s --queues %[2]d\n"+
+				"  To finish a shrinking: goddard topic shrink %[4]s --broker %[1]s --queues %[3]d\n",
+				b.Broker, b.ReadQueues, b.WriteQueues, admin.ShellWord(topic))
 		case g == nil:
 		case g.Phase == protocol.GrowthDone:
 			lines += fmt.Sprintf("Growth: has grown from %d to %d queues. "+

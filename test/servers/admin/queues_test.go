@@ -328,3 +328,23 @@ func TestExpandKeepsMessagesThatThePlanDidNotKnow(t *testing.T) {
 		}
 	}
 }
+
+// The broker accepts the first step, and refuses the last one, because it would move keys.
+func TestExpandSaysThatItIsUnfinished(t *testing.T) {
+	t.Parallel()
+	f := newField(t, testcluster.Config{}, "T", 2)
+	ordered := protocol.NewTopicConfig("T")
+	ordered.ReadQueueNums, ordered.WriteQueueNums, ordered.Order = 2, 2, true
+	if _, err := topicadmin.SetTopic(t.Context(), f.Conn, admin.Target{}, ordered); err != nil {
+		t.Fatal(err)
+	}
+	changes, _, err := clusteradmin.PlanExpand(t.Context(), f.Conn, admin.Target{}, "T", 3)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.send("T", groupadmin.QueueRef{Broker: "broker-a"}, "a")
+	_, err = clusteradmin.Expand(t.Context(), f.Conn, "T", changes)
+	if err == nil || !strings.Contains(err.Error(), "the growth is unfinished, so repeat") {
+		t.Errorf("got %v, want an unfinished growth", err)
+	}
+}

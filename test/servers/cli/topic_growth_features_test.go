@@ -285,3 +285,15 @@ func TestResentAndImportedMessagesFollowTheirKeysWhileATopicSettles(t *testing.T
 		}
 	})
 }
+
+// The first step of a growth makes the new queues readable.
+func TestUnfinishedGrowthSaysHowToFinishIt(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s := startOrdered(t, "")
+		s.do("topic update orders --read-queues 4")
+		const finish = "topic expand orders --broker broker-a --queues 4"
+		s.says("topic describe orders", exitOK, "To finish a growth:    goddard "+finish)
+		s.do(finish)
+		s.settle()
+	})
+}

@@ -56,6 +56,7 @@ func TestOrderedTopicGrows(t *testing.T) {
 			{0, "topic create busy -q 30 -b broker-b", exitOK, ""},
 			{0, "topic create orders -q 2 --order", exitOK, "orders created at broker-a"},
 			{0, "topic create jobs -a message.type=FIFO", exitOK, "16 queues"},
+			{0, "topic expand jobs -q 8", exitFailed, ": 16 at broker-a. Only a multiple can keep its order, and the next one is 32"},
 			{0, "topic describe jobs", exitOK, "0 messages in 16 queues"},
 			{0, "produce orders created --queue broker-a:1", exitOK, ""},
 			{0, "topic expand orders", exitFailed, "stays on one broker group"},
