@@ -204,3 +204,27 @@ func TestDoubleClickConfirmsNoPlan(t *testing.T) {
 	b.save()
 	b.until(`document.querySelectorAll("#queues tbody tr").length === 2`)
 }
+
+func TestGivingUpTheOrderNeedsTheName(t *testing.T) {
+	t.Parallel()
+	s, b := startOrders(t, 0)
+	s.must(t, "POST", "/topics", object{"name": "ledger", "queues": 2, "type": "FIFO"}, nil)
+	s.must(t, "PUT", "/groups/billing/offsets", object{"topic": "ledger", "to": "beginning"}, nil)
+	s.produce(t, 1, client.Message{Topic: "ledger", ShardingKey: "4711", Body: []byte("x")})
+	b.open("/topics/ledger")
+	b.dialog("[data-open=settings]", "")
+	propose := func(queues, plan, state string) {
+		t.Helper()
+		b.set("queues", queues)
+		b.until(field("queues") + `.dispatchEvent(new Event("input", { bubbles: true }))`)
+		b.press("dialog[open] [type=submit]", "")
+		b.plans(plan)
+		b.until(`document.querySelector("dialog[open] [data-confirm]").matches("` + state + `")`)
+	}
+	propose("3", "out of order", ":invalid")
+	propose("4", "keeps its order", ":disabled")
+	propose("3", "out of order", ":invalid")
+	b.typeName("ledger")
+	b.save()
+	b.until(`document.querySelectorAll("#queues tbody tr").length === 3`)
+}

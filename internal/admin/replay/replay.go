@@ -50,7 +50,7 @@ func (r *Replay) request() *protocol.HistoryHeader {
 	return &protocol.HistoryHeader{Group: r.Group, Topic: r.Topic, From: r.From.UnixMilli(), Until: r.Until.UnixMilli()}
 }
 
-// Describe implements change.Change. It returns a safety.Refusal if the group cannot get copies.
+// Describe implements change.Change. It returns a safety.Refusal if the group cannot get copies, or lacks the history.
 func (r *Replay) Describe(ctx context.Context, p *change.Plan) error {
 	if r.From.After(r.Until) {
 		return safety.Refusal{Text: safety.Say("the time of the replay ends at %s, before it begins", timeText(r.Until.UnixMilli()))}
@@ -82,7 +82,36 @@ func (r *Replay) Describe(ctx context.Context, p *change.Plan) error {
 	slices.SortFunc(r.Spans, func(a, b topicadmin.QueueSpan) int { return startOf(&a).compare(startOf(&b)) })
 	r.describeCounts(p)
 	r.describeGaps(p, queues)
+	if len(p.Admin.Absent(p.Target)) > 0 { // The plan says that their history is missing.
+		return nil
+	}
+	return r.checkCovered(queues, p.Target)
+}
+
+// checkCovered returns a safety.Refusal if the history says nothing about the topic, or about the whole time.
+func (r *Replay) checkCovered(queues []queue, t admin.Target) error {
+	var begins []int64
+	for _, q := range queues {
+		if r.Topic == "" || q.Topic == r.Topic || !protocol.IsRetryTopic(q.Topic) {
+			begins = append(begins, max(q.Started, q.Since))
+		}
+	}
+	switch until := r.Until.UnixMilli(); {
+	case len(begins) == 0 && r.Topic != "" && t.IsWhole(): // A single broker group may have only retries of the topic.
+		return safety.Refusal{Text: safety.Say("group %s has not read topic %s, as far as its history shows", r.Group, r.Topic)}
+	case r.Total > 0:
+	case len(begins) == 0:
+		return safety.Refusal{Text: safety.Say("the history of group %s has no message that it has read", r.Group)}
+	case until < slices.Min(begins):
+		return safety.Refusal{Text: safety.Say("the time from %s until %s is before the history of group %s, which begins at %s",
+			timeText(r.From.UnixMilli()), timeText(until), r.Group, timeText(slices.Min(begins)))}
+	}
 	return nil
+}
+
+// Nothing returns the sentence for a replay without messages. It shows how the times were understood.
+func (r *Replay) Nothing() safety.Text {
+	return safety.Say("there is nothing to replay from %s until %s", timeText(r.From.UnixMilli()), timeText(r.Until.UnixMilli()))
 }
 
 func (r *Replay) history(ctx context.Context, a *admin.Conn, t admin.Target) (queues []queue, err error) {

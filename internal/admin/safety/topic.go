@@ -231,7 +231,7 @@ func (c *Checker) reordered(ctx context.Context, before, after Configs) Warnings
 		var text Text
 		switch why {
 		case attr.KeysOrdered:
-			if verdict := c.judgeOrder(ctx, before, after); verdict.Refusal != "" {
+			if verdict := c.judgeOrder(ctx, before, after); verdict.Refusal != nil {
 				return Warnings{{Refused, Say("the change could put messages out of order: %s", verdict.Refusal)}}
 			} else if len(verdict.Grows) > 0 {
 				return Warnings{{Growth, Say(

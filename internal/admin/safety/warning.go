@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Kind is the rule that a warning is from.
@@ -32,7 +33,7 @@ const (
 	Defaults     Kind = "defaults"     // settings that were not given return to their defaults
 )
 
-// Text is a sentence that the console can translate. An argument may be a Text, too.
+// Text is a sentence that the console can translate. An argument may be a Text or a *protocol.Phrase, too.
 type Text struct {
 	format string
 	args   []any
@@ -45,7 +46,10 @@ func Say(format string, args ...any) Text { return Text{format, args} }
 func (t Text) In(translate func(format string, args ...any) string) string {
 	args := slices.Clone(t.args)
 	for i, arg := range args {
-		if part, ok := arg.(Text); ok {
+		switch part := arg.(type) {
+		case Text:
+			args[i] = part.In(translate)
+		case *protocol.Phrase:
 			args[i] = part.In(translate)
 		}
 	}

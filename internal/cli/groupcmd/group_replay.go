@@ -84,7 +84,7 @@ func (f *replayFlags) check(group string, now time.Time) (err error) {
 	case r.From.IsZero():
 		return errors.New("no time selected: use --from")
 	case r.From.After(now):
-		return fmt.Errorf("--from %s: that time is in the future", f.from)
+		return fmt.Errorf("--from %s: %s is in the future", f.from, r.From.Local().Format(time.RFC3339))
 	case r.Rate < 0 || math.IsNaN(r.Rate):
 		return fmt.Errorf("--rate=%g: must be above 0", r.Rate)
 	}
@@ -166,7 +166,7 @@ func (f *replayFlags) printResult(cmd *cobra.Command, s messageadmin.ResendSumma
 		}
 		return render.PrintJSON(out, line)
 	case r.Total == 0:
-		_, err = render.Fprintf(out, "Group %s: there is nothing to replay for that time\n", r.Group)
+		_, err = render.Fprintf(out, "Group %s: %s\n", r.Group, r.Nothing())
 	case f.dryRun:
 		_, err = render.Fprintln(out, "dry run: nothing was sent")
 	default:

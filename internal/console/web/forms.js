@@ -18,6 +18,7 @@
 //
 //   data-always   it is sent, even if the user has not changed it
 //   data-confirm  the text that the user must type
+//   data-if-harm  with data-confirm: the field is shown only for a plan that loses something, or overrules the brokers
 //   data-repeats  the name of the field whose text the user must repeat
 //   data-selects  the value of the radio button that typing selects
 /* global all, callAPI, fillFormat, giveUpAfter, here, onClick, own, readPage, refresh, replaceLiveParts, say, store, toast */
@@ -105,6 +106,10 @@ function fieldsOf(form) {
 
 document.addEventListener("input", ({ target }) => {
   if (!target.form) return;
+  if (target.name && target.form.querySelector("[data-if-harm]:enabled")) { // The new values may be harmless.
+    showPlan(target.form, null, null);
+    askAgain(target.form, "");
+  }
   if (target.dataset.selects) target.form.querySelector(`[value="${target.dataset.selects}"]`).checked = true;
   for (const field of all("[data-confirm]", target.form)) {
     field.setCustomValidity(field.value === field.dataset.confirm ? "" : fillFormat(say("typeName"), field.dataset.confirm));
@@ -146,8 +151,9 @@ function showPlan(form, plan, fields) {
   shownPlans.set(form, { plan, fields: String(fields) });
   const items = linesOf(plan).map(({ kind, text }) => Object.assign(document.createElement("li"), { className: kind, textContent: text }));
   form.querySelector(".plan").replaceChildren(...items);
+  const harms = plan?.lost?.length || plan?.warnings?.some(warning => warning.kind === "refused");
   for (const field of all("[data-confirm]", form)) {
-    field.disabled = false;
+    field.disabled = field.matches("[data-if-harm]") && !harms;
     if (!same) field.value = "";
   }
 }

@@ -122,7 +122,7 @@ type Assessment struct {
 
 	// Order and Use answer the fields of ProposedChange. Use says why the topic is not idle and consumed at this broker.
 	Order *OrderVerdict `json:"order,omitempty"`
-	Use   string        `json:"use,omitempty"`
+	Use   *Phrase       `json:"use,omitempty"`
 }
 
 // Loses reports whether the change would remove unread messages or give up transactions.

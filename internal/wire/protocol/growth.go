@@ -192,8 +192,8 @@ func (r *TopicRouteData) FirstQueues() int32 {
 type OrderVerdict struct {
 	// Grows has the topics whose order the brokers keep through the change.
 	Grows []string `json:"grows,omitempty"`
-	// Refusal says why the change needs ForceField, and what is safe instead. It is "" if the change is accepted.
-	Refusal string `json:"refusal,omitempty"`
+	// Refusal says why the change needs ForceField, and what is safe instead. It is nil if the change is accepted.
+	Refusal *Phrase `json:"refusal,omitempty"`
 }
 
 // ParentWait describes the new queues of a topic that an orderly group does not get yet. That is no fault.

@@ -25,6 +25,8 @@ type QueueHistory struct {
 	QueueID int32  `json:"queueId"`
 	// Since is the time from which on the history is complete. It is 0 if the history begins with the group's start.
 	Since int64 `json:"since"`
+	// Started is the time of the oldest entry of the history.
+	Started int64 `json:"started"`
 	// Position is the committed offset at HistoryHeader.From, or a lower one.
 	Position int64 `json:"position"`
 	// Consumed has all stored messages that the group has consumed in the time, and some from shortly before and after.

@@ -74,3 +74,20 @@ func TestReplayRefusesAStoppedBroadcastingGroup(t *testing.T) {
 		s.says("group replay caches --from 1h --yes", exitOK, "1 message replayed")
 	})
 }
+
+func TestEmptyReplaySaysWhy(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s := startSolo(t)
+		s.do("topic create orders -q 1")
+		s.do("topic create refunds -q 1")
+		s.do("group create audit")
+		s.do("produce orders first")
+		s.pullUntil(1, "billing", nil)
+		time.Sleep(time.Hour)
+		from := time.Now().Add(-30 * time.Minute).Format(time.RFC3339)
+		s.says("group replay billing --from 30m", exitOK, "nothing to replay from "+from+" until "+time.Now().Format("2006-01-02T"))
+		s.says("group replay billing --from 9h --until 8h --yes", exitFailed, "is before the history of group billing")
+		s.says("group replay billing --from 2h --topic refunds", exitFailed, "has not read topic refunds")
+		s.says("group replay audit --from 2h", exitFailed, "has no message that it has read")
+	})
+}

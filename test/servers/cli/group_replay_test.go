@@ -53,7 +53,7 @@ func TestReplayAppliesTheFilter(t *testing.T) {
 			t.Parallel()
 			r := startConsumed(t, kind, true)
 			r.says(replayAll+" --dry-run", exitOK, "topic T that group G consumes again: 3 (counted without the group's filter)")
-			r.says(replayAll+" --until 30m", exitOK, "nothing to replay")
+			r.says(replayAll+" --until 30m", exitFailed, "is before the history of group G, which begins at 2")
 			r.says(replayAll+" --topic T", exitOK, "2 messages replayed")
 			for _, body := range []string{"a", "b"} {
 				d := r.receives(body)

@@ -92,6 +92,7 @@ func (t *track) during(begin, end int64) (q protocol.QueueHistory) {
 	var before *step // the last step that has ended earlier
 	reached := false
 	for s := range (&decoder{rest: t.encoded}).steps() {
+		q.Started = min(cmp.Or(q.Started, s.begin*1000), s.begin*1000)
 		switch {
 		case reached:
 		case s.end < begin:

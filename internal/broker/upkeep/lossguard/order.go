@@ -8,7 +8,6 @@ package lossguard
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -27,16 +26,17 @@ const (
 	routePause = 10 * time.Second
 	// permissionSetting closes a broker group for sends.
 	permissionSetting = "brokerPermission"
-	// stopProducers is the way to move keys safely.
-	stopProducers = "stop the producers, wait until the groups have consumed the topic, and repeat the change"
 )
+
+// stopProducers is the way to move keys safely.
+var stopProducers = protocol.Say("stop the producers, wait until the groups have consumed the topic, and repeat the change")
 
 // CheckOrder checks what a request does to ordered topics, and notes in r which of them grow. The request is for some
 // broker groups, for all of them, or without either for this one. A refusal has the cause protocol.ErrWouldReorder.
 func (g *Guard) CheckOrder(ctx context.Context, r *Request, groups []string, all bool) error {
 	verdict := g.JudgeOrder(ctx, &r.ProposedChange, groups, all)
 	r.growing = verdict.Grows
-	if verdict.Refusal == "" || r.Forced {
+	if verdict.Refusal == nil || r.Forced {
 		return nil
 	}
 	return protocol.Errorf(protocol.SystemError, "%s: %s. Otherwise the change must be forced",
@@ -86,7 +86,7 @@ func (g *Guard) JudgeOrder(ctx context.Context, change *protocol.ProposedChange,
 		verdict.Refusal = cmp.Or(verdict.Refusal, g.judgeDrain(ctx, change.Settings[permissionSetting]))
 	}
 	if !g.d.Refuses() {
-		verdict.Refusal = ""
+		verdict.Refusal = nil
 	}
 	return verdict
 }
@@ -103,14 +103,14 @@ func movesKeys(before *protocol.TopicConfig, t *protocol.ProposedTopic) bool {
 }
 
 // judgeTopic reports whether the changes of a topic, by broker group, are a growth, and why they are refused.
-func (g *Guard) judgeTopic(ctx context.Context, name string, changes map[string]*protocol.ProposedTopic) (grows bool, refusal string) {
+func (g *Guard) judgeTopic(ctx context.Context, name string, changes map[string]*protocol.ProposedTopic) (bool, *protocol.Phrase) {
 	places := g.knownPlaces(name)
 	maps.DeleteFunc(changes, func(group string, t *protocol.ProposedTopic) bool { return !movesKeys(places[group], t) })
 	hasOrder := func() bool { return slices.ContainsFunc(slices.Collect(maps.Values(places)), isOrdered) }
 	// Without controllers, only the route shows whether a topic that is new here exists elsewhere.
 	mayExist := len(places) == 0 && !g.d.Peers.Metadata.Shared() && !g.routesAreSlow()
 	if len(changes) == 0 || !(hasOrder() || mayExist) {
-		return false, ""
+		return false, nil
 	}
 	began := time.Now()
 	unknown := g.d.Peers.addRouted(ctx, name, g.d.Broker, places)
@@ -119,38 +119,41 @@ func (g *Guard) judgeTopic(ctx context.Context, name string, changes map[string]
 	}
 	maps.DeleteFunc(changes, func(group string, t *protocol.ProposedTopic) bool { return !movesKeys(places[group], t) })
 	if len(changes) == 0 || !hasOrder() {
-		return false, ""
+		return false, nil
 	}
-	obstacle := "it is on several broker groups"
+	obstacle := protocol.Say("it is on several broker groups")
 	for _, group := range slices.Sorted(maps.Keys(changes)) {
 		before, t := places[group], changes[group]
 		after := changed(before, t)
 		after.Order = t.Order
 		switch {
 		case before == nil && !isOrdered(after): // An application creates its topic on all brokers at each start.
-			return false, fmt.Sprintf("topic %s is ordered, and %s would get it without order. "+
-				"To give it more queues, run 'goddard topic expand %[1]s --queues NUMBER'", name, group)
+			return false, protocol.Say(
+				"topic %s is ordered, and %s would get it without order. To give it more queues, run 'goddard topic expand %s --queues NUMBER'",
+				name, group, name)
 		case before == nil:
-			obstacle = group + " does not have it yet"
+			obstacle = protocol.Say("%s does not have it yet", group)
 		case len(places) > 1 || len(changes) > 1:
 		case protocol.GrowthOf(before.Attributes).Unfinished() && protocol.Multiplies(before.WriteQueueNums, t.WriteQueues):
-			return false, fmt.Sprintf("topic %s is still growing to %d queues. Repeat the change when "+
-				"'goddard topic describe %[1]s' shows that it has grown", name, before.WriteQueueNums)
+			return false, protocol.Say(
+				"topic %s is still growing to %s queues. Repeat the change when 'goddard topic describe %s' shows that it has grown",
+				name, before.WriteQueueNums, name)
 		default:
 			obstacle = g.obstacle(before, t)
 		}
 	}
 	if unknown != nil {
-		return obstacle == "", fmt.Sprintf("topic %s is ordered, and its other broker groups cannot be checked now (%v)", name, unknown)
+		return obstacle == nil, protocol.Say("topic %s is ordered, and its other broker groups cannot be checked now (%s)", name, unknown)
 	}
-	if obstacle == "" {
-		return true, ""
+	if obstacle == nil {
+		return true, nil
 	}
-	if use := g.useAt(ctx, name, places); use != "" {
-		return false, fmt.Sprintf("topic %s is ordered, its keys would go to other queues, and %s. "+
-			"The brokers cannot keep the order, because %s. Instead, %s", name, use, obstacle, stopProducers)
+	if use := g.useAt(ctx, name, places); use != nil {
+		return false, protocol.Say(
+			"topic %s is ordered, its keys would go to other queues, and %s. The brokers cannot keep the order, because %s. Instead, %s",
+			name, use, obstacle, stopProducers)
 	}
-	return false, ""
+	return false, nil
 }
 
 // routesAreSlow reports whether a route has recently taken too long. New topics do not wait for another one then, because
@@ -160,35 +163,35 @@ func (g *Guard) routesAreSlow() bool {
 	return last != nil && time.Since(*last) < routePause
 }
 
-// obstacle returns why a change of a topic that is on one broker group is no growth, or "".
-func (g *Guard) obstacle(before *protocol.TopicConfig, t *protocol.ProposedTopic) string {
+// obstacle returns why a change of a topic that is on one broker group is no growth, or nil.
+func (g *Guard) obstacle(before *protocol.TopicConfig, t *protocol.ProposedTopic) *protocol.Phrase {
 	kind := topic.MessageType(strings.ToUpper(before.Attributes["message.type"]))
 	from := before.WriteQueueNums
 	switch {
 	case protocol.IsNumbered(before.Attributes):
-		return "Kafka's clients use it"
+		return protocol.Say("Kafka's clients use it")
 	case protocol.IsCompacted(before.Attributes):
-		return "it is compacted"
+		return protocol.Say("it is compacted")
 	case kind == topic.Lite || kind == topic.Priority:
-		return "it has the type " + string(kind)
+		return protocol.Say("it has the type %s", string(kind))
 	case !protocol.Multiplies(from, t.WriteQueues):
-		return fmt.Sprintf("%d is no larger multiple of its %d queues, such as %d", t.WriteQueues, from, 2*from)
+		return protocol.Say("%s is no larger multiple of its %s queues, such as %s", t.WriteQueues, from, 2*from)
 	case t.WriteQueues > protocol.MaxGrownQueues:
-		return fmt.Sprintf("it would have more than %d queues", protocol.MaxGrownQueues)
+		return protocol.Say("it would have more than %s queues", protocol.MaxGrownQueues)
 	case g.d.AllowGrowth() != nil:
-		return "the upgrade is not finished"
+		return protocol.Say("the upgrade is not finished")
 	}
-	return ""
+	return nil
 }
 
-// judgeDrain returns why this broker group must not get a value of permissionSetting, or "".
-func (g *Guard) judgeDrain(ctx context.Context, value string) (refusal string) {
+// judgeDrain returns why this broker group must not get a value of permissionSetting, or nil.
+func (g *Guard) judgeDrain(ctx context.Context, value string) *protocol.Phrase {
 	perm, err := strconv.ParseInt(strings.TrimSpace(value), 10, 32)
 	if err != nil || protocol.CanWrite(int32(perm)) || !g.d.Writable() {
-		return ""
+		return nil
 	}
 	if masters, err := g.d.Peers.Masters(ctx); err != nil || len(masters) < 2 { // The keys have nowhere to go.
-		return ""
+		return nil
 	}
 	_, all := g.d.Topics.All()
 	for _, t := range all {
@@ -197,12 +200,12 @@ func (g *Guard) judgeDrain(ctx context.Context, value string) (refusal string) {
 		}
 		places := g.knownPlaces(t.TopicName)
 		_ = g.d.Peers.addRouted(ctx, t.TopicName, g.d.Broker, places) // The use at the known places decides then.
-		if use := g.useAt(ctx, t.TopicName, places); use != "" {
-			return fmt.Sprintf("topic %s is ordered, its keys would lose their queues at %s, and %s. Instead, %s",
+		if use := g.useAt(ctx, t.TopicName, places); use != nil {
+			return protocol.Say("topic %s is ordered, its keys would lose their queues at %s, and %s. Instead, %s",
 				t.TopicName, g.d.Broker, use, stopProducers)
 		}
 	}
-	return ""
+	return nil
 }
 
 // knownPlaces returns the settings of a topic by broker group, as far as this broker and the cluster's metadata have them.
@@ -219,43 +222,43 @@ func (g *Guard) knownPlaces(name string) map[string]*protocol.TopicConfig {
 	return places
 }
 
-// useAt returns why a topic is not idle and consumed at some broker groups, or "".
-func (g *Guard) useAt(ctx context.Context, name string, places map[string]*protocol.TopicConfig) string {
-	if use := g.use(name); use != "" {
+// useAt returns why a topic is not idle and consumed at some broker groups, or nil.
+func (g *Guard) useAt(ctx context.Context, name string, places map[string]*protocol.TopicConfig) *protocol.Phrase {
+	if use := g.use(name); use != nil {
 		return use
 	}
 	others := slices.DeleteFunc(slices.Sorted(maps.Keys(places)), func(group string) bool { return group == g.d.Broker })
 	answers, errs := g.d.Peers.ofTopic(name).askAll(ctx, others, &protocol.ProposedChange{UseOf: name})
 	for i, group := range others {
 		if errs[i] != nil {
-			return fmt.Sprintf("%s cannot tell whether it is in use (%v)", group, errs[i])
+			return protocol.Say("%s cannot tell whether it is in use (%s)", group, errs[i])
 		}
-		if answers[i].Use != "" {
+		if answers[i].Use != nil {
 			return answers[i].Use
 		}
 	}
-	return ""
+	return nil
 }
 
-// use returns why a topic is not idle and consumed at this broker, or "". It may read the disk.
-func (g *Guard) use(name string) string {
+// use returns why a topic is not idle and consumed at this broker, or nil. It may read the disk.
+func (g *Guard) use(name string) *protocol.Phrase {
 	t, s := g.d.Topics.Get(name), g.d.Store
 	if t == nil {
-		return ""
+		return nil
 	}
 	var most int64
 	for _, spans := range g.d.Unread(t) {
 		most = max(most, spans.Messages())
 	}
 	if most > 0 {
-		return fmt.Sprintf("a group has %s at %s", counted(most, "unread message"), g.d.Broker)
+		return protocol.Say("a group has unread messages (%s at %s)", most, g.d.Broker)
 	}
 	for _, id := range s.QueueIDs(name) {
 		first, end := s.QueueRange(name, id)
 		recent := first < end && s.TimeOfDay().Sub(time.UnixMilli(s.TimeOf(name, id, end-1))).Abs() < idleAfter
 		if recent || s.NextOffset(name, id) > max(end, 0) {
-			return fmt.Sprintf("it got a message at %s in the last %s", g.d.Broker, idleAfter)
+			return protocol.Say("it got a message at %s in the last %s", g.d.Broker, idleAfter)
 		}
 	}
-	return ""
+	return nil
 }

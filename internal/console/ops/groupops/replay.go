@@ -10,6 +10,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/admin/replay"
+	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/apierror"
 	"github.com/goddard-mq/goddard/internal/console/resend"
@@ -50,7 +51,7 @@ func ReplayGroup(ctx context.Context, c *api.Call, in *replayInput) (*api.Done, 
 		return nil, err
 	}
 	if r.Total == 0 {
-		return nil, apierror.Invalid("there is nothing to replay for that time")
+		return nil, safety.Refusal{Text: r.Nothing()}
 	}
 	if !c.Jobs.Reserve(in.Group) {
 		return nil, apierror.Refused(http.StatusConflict, "group %s has a running job: wait until it ends, or stop it", in.Group)
