@@ -104,10 +104,12 @@ func (a *Conn) clusters(ctx context.Context) (info *protocol.ClusterInfo, stoppe
 
 // noBroker returns the error for a cluster without a registered broker.
 func noBroker(cluster string, noLeader bool) error {
+	cause := InCluster(cluster) + ": the servers may be starting or stopped"
 	if noLeader {
-		return errors.New("no broker is registered, because the controllers have no leader: a majority of the servers must run")
+		cause = ", because the controllers have no leader: a majority of the servers must run"
 	}
-	return fmt.Errorf("no broker is registered%s", InCluster(cluster))
+	return fmt.Errorf("no broker is registered%s. At its first start, a server waits for all servers of --join. "+
+		"Start the missing ones, or else see the servers' logs", cause)
 }
 
 // Masters returns the masters of a target, sorted by name. It is an error if no broker is registered. A group that has brokers but no master

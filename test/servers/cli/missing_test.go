@@ -6,10 +6,14 @@
 package cli_test
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/testcluster"
+	"github.com/goddard-mq/goddard/internal/testcluster/testsite"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
 
 // While the brokers of a topic are down, name servers do not know it. Commands must not advise to create it.
@@ -24,6 +28,21 @@ func TestTopicIsMissingDuringOutage(t *testing.T) {
 			t.Errorf("%s: exit %d, error %q", args, got.code, got.err)
 		}
 	}
+}
+
+func TestLoginSaysThatAServerWaitsForTheOthers(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		site := testsite.New(t)
+		user := &soloServer{t: t, site: site.Site, clients: site.Process("10.7.2.1")}
+		key := filepath.Join(t.TempDir(), "cluster.key")
+		if out, code := user.try("", "key", "create", key); code != exitOK {
+			t.Fatal(out)
+		}
+		hosts := testsite.Host(0) + "," + testsite.Host(1) + "," + testsite.Host(2)
+		site.Start("server", "--console=false", "--auth", "--join", hosts, "--cluster-key-file", key)
+		time.Sleep(10 * time.Second)
+		user.says("context login never-saved --cluster-key-file "+key, exitFailed, "waits for all servers of --join")
+	})
 }
 
 // Addresses of brokers and name servers are easily confused.
