@@ -50,7 +50,9 @@ func TestPagesOfAnOrderedTopic(t *testing.T) {
 
 func TestReplayBelongsToGroupsInTheMenu(t *testing.T) {
 	t.Parallel()
-	r := startBehind(t)
+	r := start(t)
+	r.must("POST", "/topics", map[string]any{"name": "orders", "queues": 1}, nil)
+	r.sendOrders("a")
 	r.consume(client.Subscribe("orders", client.Filter{}, func(context.Context, *client.Received) error { return nil }))
 	var done api.Done
 	testrun.Eventually(t, "the replay starts", func() bool {
