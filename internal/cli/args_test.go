@@ -39,7 +39,7 @@ func TestArgumentErrorsNameArgumentAndUsage(t *testing.T) {
 		"consume orders -q 1":            "unknown shorthand flag: 'q' in -q: did you mean --queue?",
 		"produce orders -g shop":         "unknown shorthand flag: 'g' in -g: did you mean --group?",
 		"group replay g --to 1h":         "unknown flag: --to: did you mean --until?",
-		"dlq list g --to 1h":             "unknown flag: --to: did you mean --until?",
+		"topic export --to 1h":           "unknown flag: --to: did you mean --until?",
 		"dump commitlog d --until 1":     "unknown flag: --until: did you mean --to?",
 		"topic create t --orderly":       "unknown flag: --orderly: did you mean --order?",
 		"group create g --order":         "unknown flag: --order: did you mean --order-by or --orderly?",

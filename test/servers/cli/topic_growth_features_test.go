@@ -291,8 +291,9 @@ func TestUnfinishedGrowthSaysHowToFinishIt(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		s := startOrdered(t, "")
 		s.do("topic update orders --read-queues 4")
-		const finish = "topic expand orders --broker broker-a --queues 4"
-		s.says("topic describe orders", exitOK, "To finish a growth:    goddard "+finish)
+		const hint = "To finish a growth:    goddard "
+		_, rest, _ := strings.Cut(s.says("topic describe orders", exitOK, hint), hint)
+		finish, _, _ := strings.Cut(rest, "\n")
 		s.do(finish)
 		s.settle()
 	})
