@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/testcluster/testmanual"
@@ -24,6 +25,7 @@ type onCall struct {
 	server       *server
 	env          []string
 	placeholders *strings.Replacer
+	began        time.Time
 	member       *client.Consumer // of the group billing
 }
 
@@ -42,6 +44,7 @@ func startOnCall(t *testing.T) *onCall {
 	awaitOutput(t, "started in", 1, []*process{s.process})
 
 	c := &onCall{t: t, server: s, env: []string{"NAMESRV_ADDR=" + s.nameServer, "GODDARD_ACCESS_KEY=admin", "GODDARD_SECRET_KEY=" + secret}}
+	c.began = time.Now()
 	c.run("goddard topic create orders --queues 1")
 	producer := sdkProducer(t, s)
 	earlier := make([]*client.Message, blockingOffset)
@@ -69,11 +72,12 @@ func (c *onCall) run(line string) (out string) {
 	return out
 }
 
-// consume starts a member of billing, and waits until it has the blocking message.
-func (c *onCall) consume() {
+// consume starts a member of a group, and waits until it has the blocking message.
+func (c *onCall) consume(group string) *client.Consumer {
 	var got inbox
-	c.member = sdkConsumer(c.t, c.server, "billing", all("orders", got.handle))
+	member := sdkConsumer(c.t, c.server, group, all("orders", got.handle))
 	testrun.Eventually(c.t, "the member has the blocking message", func() bool { return got.got()["blocking"] > 0 })
+	return member
 }
 
 // block stops the member, and moves the group to the blocking message.
@@ -86,6 +90,13 @@ func (c *onCall) block() {
 
 // complete returns a command of the page with the values and arguments that its reader would add.
 func (c *onCall) complete(line string) string {
+	if strings.HasPrefix(line, "goddard group replay ") { // The time must lie in the group's history.
+		return strings.NewReplacer(
+			"billing", "mailing",
+			`"2026-01-31 10:52"`, fmt.Sprint("@", c.began.UnixMilli()),
+			`"2026-01-31 10:56"`, fmt.Sprint("@", time.Now().UnixMilli()),
+		).Replace(line)
+	}
 	switch line {
 	case "goddard topic describe":
 		return line + " orders"
@@ -111,17 +122,20 @@ func (c *onCall) complete(line string) string {
 func TestOnCallPage(t *testing.T) {
 	t.Parallel()
 	c := startOnCall(t)
-	c.consume()
+	c.member = c.consume("billing")
 	resent := false
 	for _, section := range regexp.MustCompile(`(?m)^##+ `).Split(readPage(t, "docs/operate/on-call.md"), -1) {
 		if strings.HasPrefix(section, "Skip one message") {
 			c.block()
 		}
+		if strings.HasPrefix(section, "Replay") { // Earlier sections have stopped billing, and made it orderly.
+			c.consume("mailing")
+		}
 		for _, line := range testmanual.Commands(section) {
 			c.run(c.complete(line))
 		}
 		if strings.HasPrefix(section, "Resend a dead letter") {
-			c.consume() // The skipped message returns only if it became a dead letter, and was resent.
+			c.member = c.consume("billing") // The skipped message returns only if it became a dead letter, and was resent.
 			resent = true
 		}
 	}

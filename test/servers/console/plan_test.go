@@ -191,7 +191,8 @@ func TestResendSelectsExactlyAndOnce(t *testing.T) {
 	r.must("DELETE", deletion, nil, nil)
 	fail(1, "timeout")
 	r.unconfirmed("DELETE", deletion, nil, 1)
-	if status, text := r.call("POST", resend, map[string]any{"confirm": preview.Plan.Token}, nil); !strings.Contains(text, "another change") {
+	status, text := r.call("POST", resend, map[string]any{"confirm": preview.Plan.Token}, nil)
+	if status != http.StatusConflict || !strings.Contains(text, "the plan is now another one") {
 		t.Errorf("a resend with the old token: %d %s", status, text)
 	}
 }
