@@ -28,6 +28,7 @@ func (b *Broker) openHistory(_ context.Context, d *Deps) error {
 		Enabled:    func() bool { return b.state.Leads() && b.format.Finished() >= dataformat.V10 },
 		Record:     b.state.OptionalRecorder(history.Kind),
 		MayRecord:  func() bool { return b.role.Leads() && b.refusal() == nil && b.background.Ending().Err() == nil },
+		HasSlaves:  func() bool { return len(b.role.HAStatus().Connections) > 0 },
 		QueueRange: b.store.QueueRange,
 	})
 	b.state.Add(b.history.Component())

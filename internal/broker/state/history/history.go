@@ -50,6 +50,8 @@ type Deps struct {
 	// Record writes a state record. While MayRecord returns false, for example behind a fence, the records wait.
 	Record    func(change []byte)
 	MayRecord func() bool
+	// HasSlaves reports whether a slave is connected to this master.
+	HasSlaves func() bool
 	// QueueRange returns the offsets of the stored messages of a queue.
 	QueueRange func(topic string, queueID int32) (first, end int64)
 }
@@ -82,6 +84,7 @@ type History struct {
 	open        map[key]step
 	sampledAt   int64    // the second in which the last sample began
 	inheritedAt int64    // the first value of sampledAt, which is about the last master's final sample
+	hadSlaves   bool     // whether a sample has seen a slave, from which consumers may read
 	unrecorded  [][]byte // the state records that Run has yet to write
 }
 

@@ -28,7 +28,8 @@ type site struct {
 	offsets *offset.Table
 	*History
 	slave    *History
-	recorded int // bytes
+	alone    bool // The slave is not connected.
+	recorded int  // bytes
 }
 
 func noError(t *testing.T, err error) {
@@ -70,6 +71,7 @@ func (s *site) open(dir string) *History {
 		Offsets:    s.offsets,
 		Enabled:    func() bool { return true },
 		MayRecord:  func() bool { return true },
+		HasSlaves:  func() bool { return !s.alone },
 		QueueRange: func(string, int32) (int64, int64) { return s.first, 1 << 40 },
 		Record: func(change []byte) {
 			s.recorded += len(change)
@@ -431,4 +433,16 @@ func FuzzEntries(f *testing.F) {
 			t.Errorf("the tracks have %d bytes, but %d are counted", size, h.bytes)
 		}
 	})
+}
+
+func TestMasterWithoutSlavesDoesNotDateASkipBack(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.alone = true
+	s.commit(0)
+	s.consume(0, 100)
+	s.wait(60)
+	s.consume(199, 200)
+	s.wait(60)
+	s.want(0, 1, "at 0: [{0 100}]")
 }

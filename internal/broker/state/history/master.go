@@ -139,7 +139,8 @@ func (h *History) passLocked(p offset.Position) {
 	if p.Uncommitted {
 		p.Committed = min(p.Committed, s.committed)
 	}
-	if p.Since != 0 {
+	// Without slaves, a client that has pulled here can only have skipped the messages in between.
+	if p.Since == offset.Ever || (p.Since != 0 && h.hadSlaves) {
 		s.begin = min(s.begin, max(p.Since, h.inheritedAt))
 	}
 	h.open[k] = s.followedBy(restAt(s.end, p.Committed, p.Delivered))
@@ -168,9 +169,11 @@ func (h *History) Jumped(p offset.Position) {
 // sample ends the steps of all queues whose position has changed.
 func (h *History) sample() {
 	began := h.d.Now().Unix()
+	hasSlaves := h.d.HasSlaves()
 	h.d.Offsets.ReportMoves()
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	h.hadSlaves = h.hadSlaves || hasSlaves
 	h.endStepsLocked(slices.SortedFunc(maps.Keys(h.open), compareKeys), h.d.Now().Unix())
 	h.open = map[key]step{} // releases the memory
 	h.sampledAt = began

@@ -22,6 +22,9 @@ type Position struct {
 	Since int64
 }
 
+// Ever is the value of Position.Since for a group that has not pulled from this master yet.
+const Ever = 1
+
 // Watcher follows the positions of consumer groups. It is not told about light queues, broadcasting members and the
 // groups of the system. Its methods are called with locks held, so they must neither block nor use the table.
 type Watcher interface {
@@ -100,7 +103,7 @@ func (e *entry) position(q *queue, at, delivered int64) Position {
 // unseen returns a position that the group has reached since its last pull at this broker.
 func (e *entry) unseen(q *queue, at, delivered int64) Position {
 	p := e.position(q, at, delivered)
-	p.Since = max(q.pulledAt/int64(time.Second), 1)
+	p.Since = max(q.pulledAt/int64(time.Second), Ever)
 	return p
 }
 
