@@ -51,7 +51,8 @@ func TestMirrorOfCompactedTopicAndLargeRecord(t *testing.T) {
 
 	mirror := rig.StartMirror(t, m.source.NameServer)
 	m.awaitCopy(t, mirror)
-	m.promote(t, mirror)
+	// The source has lost a log file within a minute, so its disk can seem too small for the retention time.
+	m.promote(t, mirror, "--accept-loss", "small-disk")
 	goddard := serverAt{nameServer: mirror.NameServer, broker: mirror.Broker}
 	if got := storedMessages(t, goddard, topic); len(got) != sent || !reflect.DeepEqual(got, want) {
 		t.Errorf("of %d messages, the mirror has\n%v\nwant\n%v", sent, got, want)

@@ -204,15 +204,16 @@ func (m mirrorMove) awaitCommits(t *testing.T, clients *migrationClients) map[st
 }
 
 // promote does the cut-over as an operator does, and then kills the Java brokers.
-func (m mirrorMove) promote(t *testing.T, mirror *rig.Mirror) {
+func (m mirrorMove) promote(t *testing.T, mirror *rig.Mirror, flags ...string) {
 	t.Helper()
+	flags = append(flags, "--settle", "8s", "--timeout", "30s")
 	master := m.source.Master(t)
 	prevent, asked := sync.OnceFunc(func() { m.source.PreventElections(master) }), false
 	t.Log(mirror.Promote(t, func(output string) {
 		if asked = strings.Contains(output, "Waiting until they refuse connections"); asked {
 			prevent()
 		}
-	}, "--settle", "8s", "--timeout", "30s"))
+	}, flags...))
 	if asked != m.elects {
 		t.Errorf("the operator was asked to prevent elections: %t, want %t", asked, m.elects)
 	}
