@@ -293,7 +293,8 @@ func (w *world) pop(g *group, handle handler, pause time.Duration, more ...clien
 				}
 			}
 			for _, ack := range acks {
-				if !ack() {
+				// After the end of the session, all further acks fail too, and so tell the model that they are abandoned.
+				if !ack() && ctx.Err() == nil {
 					break // the rest is delivered again
 				}
 			}
