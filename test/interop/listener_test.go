@@ -104,7 +104,7 @@ func grpcJava(t *testing.T, class string, further ...string) *exec.Cmd {
 	runInExample(t, example, nil, "mvn", "-q", "-B", "dependency:copy-dependencies")
 	javac := []string{"javac", "-proc:none", "-cp", example + "/lib/*", "-sourcepath", "java/src/main/java", "-d", built}
 	runInExample(t, ".", nil, slices.Concat(javac, further, []string{"java/src/grpc/java/interop/" + class + ".java"})...)
-	cmd := exec.Command("java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-Djava.security.manager=allow", "-Duser.home="+built,
+	cmd := exec.Command("java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-Duser.home="+built,
 		"-Dorg.apache.rocketmq.shaded.io.grpc.netty.shaded.io.netty.transport.noNative=true", // native sockets would bypass the check of ports
 		"-cp", built+":"+example+"/lib/*", "interop."+class)
 	cmd.Env = []string{"HOME=" + built} // gRPC would use a proxy also for loopback

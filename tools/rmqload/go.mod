@@ -1,3 +1,3 @@
 module github.com/goddard-mq/goddard/tools/rmqload
 
-go 1.26
+go 1.27.0

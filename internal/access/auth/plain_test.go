@@ -107,8 +107,7 @@ func TestPlainFilesAreFollowed(t *testing.T) {
 			if err := os.WriteFile(step.path, []byte(step.text), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			time.Sleep(3 * time.Second)
-			synctest.Wait()
+			synctest.Sleep(3 * time.Second)
 			var names []string
 			for _, u := range g.Users() {
 				names = append(names, u.Name)

@@ -84,8 +84,7 @@ func TestEachBrokenFileIsLoggedAndKeepsTheRules(t *testing.T) {
 			if err := os.WriteFile(files.Main, []byte(step.text), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			time.Sleep(3 * time.Second)
-			synctest.Wait()
+			synctest.Sleep(3 * time.Second)
 			if text := log.take(); strings.Count(text, step.want) != 1 || len(g.Users()) != 2 {
 				t.Errorf("after %q: %d users, and want %q once in %q", step.text, len(g.Users()), step.want, text)
 			}

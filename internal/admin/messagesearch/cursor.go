@@ -28,12 +28,12 @@ func parseQueue(text string) (queue, bool) {
 
 // cutNumber splits text at the last separator, which a number without a sign must follow.
 func cutNumber(text string, separator byte, bits int) (before string, number int64, ok bool) {
-	i := strings.LastIndexByte(text, separator)
-	if i <= 0 {
+	before, digits, _ := strings.CutLast(text, string(separator))
+	if before == "" || digits == "" {
 		return "", 0, false
 	}
-	n, err := strconv.ParseUint(text[i+1:], 10, bits)
-	return text[:i], int64(n), err == nil
+	n, err := strconv.ParseUint(digits, 10, bits)
+	return before, int64(n), err == nil
 }
 
 // cursor holds the next place to search for each unfinished broker group. The queues of a group are searched in the

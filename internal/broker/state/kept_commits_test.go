@@ -7,7 +7,6 @@ import (
 	"maps"
 	"testing"
 	"testing/synctest"
-	"time"
 )
 
 func TestWaitingCommitsAreLimited(t *testing.T) {
@@ -29,8 +28,7 @@ func TestWaitingCommitsAreLimited(t *testing.T) {
 		if !commits.add(answer) {
 			t.Fatal("a commit may not wait after the others were answered")
 		}
-		time.Sleep(keptCommitTimeout)
-		synctest.Wait()
+		synctest.Sleep(keptCommitTimeout)
 		want := map[error]int{nil: maxKeptCommits, errOnlyKept: 1}
 		if !maps.Equal(answers, want) {
 			t.Errorf("got the answers %v, want %v", answers, want)

@@ -95,8 +95,8 @@ func parsePlace(text string) (topicadmin.Place, bool) {
 		return topicadmin.Place{}, false
 	}
 	var p topicadmin.Place
-	if i := strings.LastIndexByte(queue, ':'); i >= 0 {
-		p.Broker, queue = queue[:i], queue[i+1:]
+	if broker, number, ok := strings.CutLast(queue, ":"); ok {
+		p.Broker, queue = broker, number
 	}
 	id, err := strconv.ParseInt(queue, 10, 32)
 	if err != nil || id < 0 {

@@ -235,13 +235,12 @@ func inJSONTerms(err error) error {
 		want = "a number"
 	case zero.Kind() == reflect.Bool:
 		want = "true or false"
-	case zero.Kind() == reflect.String || wrong.Type == reflect.TypeFor[[]byte]():
+	case zero.Kind() == reflect.String:
 		want = "a string"
 	case zero.Kind() == reflect.Slice:
 		want = "an array"
 	}
-	field := wrong.Field[strings.LastIndexByte(wrong.Field, '.')+1:] // without the names of embedded structs
-	return fmt.Errorf("%s: want %s, got %s", cmp.Or(field, "the body"), want, audit.Shortened(wrong.Value, 100))
+	return fmt.Errorf("%s: want %s, got %s", cmp.Or(wrong.Field, "the body"), want, audit.Shortened(wrong.Value, 100))
 }
 
 // set sets a field from texts of a form or query.

@@ -29,12 +29,12 @@ func URL(text string) string {
 		return text
 	}
 	rest := text[len(scheme):]
-	if at := strings.LastIndexByte(rest, '@'); at >= 0 {
-		if strings.ContainsAny(rest[:at], "?#") {
+	if user, address, ok := strings.CutLast(rest, "@"); ok {
+		if strings.ContainsAny(user, "?#") {
 			// Either the password contains "?" or the query contains "@", so any part may be secret.
 			return scheme + Hidden
 		}
-		rest = Hidden + rest[at:]
+		rest = Hidden + "@" + address
 	}
 	rest, fragment, _ := strings.Cut(rest, "#")
 	rest, query, hasQuery := strings.Cut(rest, "?")

@@ -31,7 +31,7 @@ func JavaProgram(t *testing.T, version, main string, args ...string) *exec.Cmd {
 		t.Fatal(err)
 	}
 	home := t.TempDir() // log files, local offsets
-	return exec.Command("java", append([]string{"-Xmx512m", "-XX:TieredStopAtLevel=1", "-Djava.security.manager=allow", "-Duser.home=" + home,
+	return exec.Command("java", append([]string{"-Xmx512m", "-XX:TieredStopAtLevel=1", "-Duser.home=" + home,
 		"-Drocketmq.client.logUseSlf4j=false", "-Drocketmq.home.dir=" + rocketmqHome(t, home),
 		"--add-exports=java.base/jdk.internal.ref=ALL-UNNAMED", "--add-opens=java.base/java.nio=ALL-UNNAMED", "--add-opens=java.base/sun.nio.ch=ALL-UNNAMED",
 		"-cp", filepath.Join(dir, "classes") + ":" + filepath.Join(dir, "lib", "*"), main}, args...)...)

@@ -84,6 +84,7 @@ func TestBadInputIsTheClientsFault(t *testing.T) {
 		{send, `{"body": "m", "deliverAt": "400d"}`, "timer"},
 		{send, `{"body": 1}`, "body: want a string, got number"},
 		{send, `{"body": "m", "delaySeconds": "10m"}`, "delaySeconds: want a whole number"},
+		{send, `{"body": "m", "properties": {"a.b": 1}}`, "properties.a.b: want a string, got number"},
 		{send, `["m"]`, "the body: want an object, got array"},
 		{send, `{"body": "m", "deliverAt": true}`, "deliverAt"},
 		{send, `{"body": "m", "deliverAt": "1h", "other": 1}`, "other"},

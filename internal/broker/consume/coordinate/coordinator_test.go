@@ -181,8 +181,7 @@ func (f *fixture) settle(requests ...*protocol.JoinGroupBody) (members []*protoc
 // beat sends the heartbeats of a member for some time, and returns the last result.
 func (f *fixture) beat(j *protocol.JoinedGroup, d time.Duration) (err error) {
 	for range d / time.Second {
-		time.Sleep(time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Second)
 		err = f.Heartbeat(as(j))
 	}
 	return err

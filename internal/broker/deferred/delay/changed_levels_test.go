@@ -30,11 +30,9 @@ func TestChangedLevelsDeliverNothingEarly(t *testing.T) {
 					b.stop()
 					b.start()
 				}
-				time.Sleep(time.Hour - time.Millisecond)
-				synctest.Wait()
+				synctest.Sleep(time.Hour - time.Millisecond)
 				b.want("T", 0, "")
-				time.Sleep(2 * time.Millisecond)
-				synctest.Wait()
+				synctest.Sleep(2 * time.Millisecond)
 				b.want("T", 0, "old")
 			})
 		})

@@ -92,18 +92,14 @@ func TestDeliveryAfterTheDelay(t *testing.T) {
 		defer func() { b.stop() }()
 		b.s.stage(1, "T", 3, "one")
 		b.s.stage(2, "T", 3, "five")
-		time.Sleep(999 * time.Millisecond)
-		synctest.Wait()
+		synctest.Sleep(999 * time.Millisecond)
 		b.want("T", 3, "")
-		time.Sleep(2 * time.Millisecond)
-		synctest.Wait()
+		synctest.Sleep(2 * time.Millisecond)
 		b.want("T", 3, "one")
 		b.s.stage(1, "T", 3, "two")
-		time.Sleep(1001 * time.Millisecond)
-		synctest.Wait()
+		synctest.Sleep(1001 * time.Millisecond)
 		b.want("T", 3, "one two")
-		time.Sleep(3 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(3 * time.Second)
 		b.want("T", 3, "one two five")
 
 		r := b.s.delivered("T", 3)[0]
@@ -130,14 +126,11 @@ func TestRestart(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		b.start()
 		defer func() { b.stop() }()
-		time.Sleep(redelivery.FirstDelivery - time.Millisecond)
-		synctest.Wait()
+		synctest.Sleep(redelivery.FirstDelivery - time.Millisecond)
 		b.want("T", 0, "before")
-		time.Sleep(2 * time.Millisecond)
-		synctest.Wait()
+		synctest.Sleep(2 * time.Millisecond)
 		b.want("T", 0, "before due while down")
-		time.Sleep(7 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(7 * time.Second)
 		b.want("T", 0, "before due while down due later")
 		if got := string(b.scheduler.Encode()); !strings.Contains(got, `"offsetTable":{1:2,3:1}`) {
 			t.Errorf("progress is %s", got)
@@ -158,15 +151,13 @@ func TestProgressIsNotSavedBeforeTheMessagesAreOnDisk(t *testing.T) {
 		}
 		setSyncErr(errors.New("the disk does not answer"))
 		b.s.stage(1, "T", 0, "one")
-		time.Sleep(15 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(15 * time.Second)
 		b.want("T", 0, "one")
 		if text, err := os.ReadFile(b.path); err == nil {
 			t.Errorf("the file is %s", text)
 		}
 		setSyncErr(nil)
-		time.Sleep(10 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(10 * time.Second)
 		if text, _ := os.ReadFile(b.path); !strings.Contains(string(text), `"offsetTable":{1:1}`) {
 			t.Errorf("the file is %q after the sync", text)
 		}
@@ -228,14 +219,12 @@ func TestPutFails(t *testing.T) {
 		for _, body := range []string{"a", "b", "c", "d"} {
 			b.s.stage(1, "T", 0, body)
 		}
-		time.Sleep(1200 * time.Millisecond)
-		synctest.Wait()
+		synctest.Sleep(1200 * time.Millisecond)
 		b.want("T", 0, "a c d")
 		if at := b.scheduler.Offset(1); at > 1 {
 			t.Errorf("progress %d went past a message that is not stored", at)
 		}
-		time.Sleep(200 * time.Millisecond)
-		synctest.Wait()
+		synctest.Sleep(200 * time.Millisecond)
 		b.want("T", 0, "a c d b")
 		if at := b.scheduler.Offset(1); at != 4 {
 			t.Errorf("progress %d, want 4", at)
@@ -256,8 +245,7 @@ func TestNoRoomForTheStoresProperties(t *testing.T) {
 			return store.OK
 		}
 		b.s.stage(1, "T", 0, "one")
-		time.Sleep(2 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(2 * time.Second)
 		b.want("T", 0, "one")
 	})
 }
@@ -276,8 +264,7 @@ func TestLMQsThatRefuseADelayedMessage(t *testing.T) {
 				return store.OK
 			}
 			b.s.stageRaw(1, "one", message.AppendProperties(nil, map[string]string{"REAL_TOPIC": "T", "REAL_QID": "0", "INNER_MULTI_DISPATCH": "%LMQ%a"}))
-			time.Sleep(3 * time.Second)
-			synctest.Wait()
+			synctest.Sleep(3 * time.Second)
 			b.want("T", 0, "one")
 		})
 	}
@@ -302,8 +289,7 @@ func TestEntriesThatCannotBeDelivered(t *testing.T) {
 				defer func() { b.stop() }()
 				b.s.stageRaw(1, "bad", props)
 				b.s.stage(1, "T", 0, "good")
-				time.Sleep(1100 * time.Millisecond)
-				synctest.Wait()
+				synctest.Sleep(1100 * time.Millisecond)
 				b.want("T", 0, "good")
 				if !strings.Contains(b.log.String(), "given up") {
 					t.Error("it is not logged")
@@ -324,11 +310,9 @@ func TestAnotherClock(t *testing.T) {
 			b.s.stage(1, "T", 0, fmt.Sprint(i))
 		}
 		b.scheduler.Arrived(0)
-		time.Sleep(900 * time.Millisecond)
-		synctest.Wait()
+		synctest.Sleep(900 * time.Millisecond)
 		b.want("T", 0, "")
-		time.Sleep(200 * time.Millisecond)
-		synctest.Wait()
+		synctest.Sleep(200 * time.Millisecond)
 		b.want("T", 0, "0 1 2 3 4")
 	})
 }
@@ -356,8 +340,7 @@ func TestProgressOutsideTheQueue(t *testing.T) {
 				defer func() { b.stop() }()
 				synctest.Wait()
 				b.s.stage(1, "T", 0, "new")
-				time.Sleep(1100 * time.Millisecond)
-				synctest.Wait()
+				synctest.Sleep(1100 * time.Millisecond)
 				b.want("T", 0, tt.want)
 			})
 		})
@@ -374,8 +357,7 @@ func TestManyDueTogether(t *testing.T) {
 		for i := range n {
 			b.s.stage(1, "T", 0, fmt.Sprint(i))
 		}
-		time.Sleep(1100 * time.Millisecond)
-		synctest.Wait()
+		synctest.Sleep(1100 * time.Millisecond)
 		got := b.s.delivered("T", 0)
 		if len(got) != n {
 			t.Fatalf("%d delivered, want %d", len(got), n)

@@ -113,8 +113,7 @@ func flipInTimerFile(t *testing.T, path string, seed uint64) {
 			t.Errorf("%s: the passes find %+v and %+v, %v", what, first, second, err)
 		}
 	}
-	time.Sleep(15 * time.Second)
-	synctest.Wait()
+	synctest.Sleep(15 * time.Second)
 	bodies, at := b.delivered()
 	for i, body := range bodies {
 		if late := at[i].Sub(due[body]); late < 0 || late > 500*time.Millisecond {

@@ -77,8 +77,7 @@ func TestTopicIsReplacedBetweenTwoAttempts(t *testing.T) {
 		defer b.stop()
 		b.send("old", b.now().Add(time.Second))
 		b.faults.refused.Store("old", true)
-		time.Sleep(2 * time.Second)
-		synctest.Wait()
+		synctest.Sleep(2 * time.Second)
 
 		createdAt.Store(b.store.LogEnd())
 		b.faults.clear()

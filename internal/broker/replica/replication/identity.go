@@ -126,13 +126,13 @@ func (i *Identity) savedPath() string { return filepath.Join(i.dir, "config", "r
 // decode decodes brokerIdentity: cluster#name#id.
 func (i *Identity) decode(b []byte) error {
 	text := string(bytes.TrimSpace(b))
-	end := max(strings.LastIndexByte(text, '#'), 0)
-	id, err := strconv.ParseInt(text[min(end+1, len(text)):], 10, 32)
-	cluster, name, ok := strings.Cut(text[:end], "#")
+	names, number, _ := strings.CutLast(text, "#")
+	id, err := strconv.ParseInt(number, 10, 32)
+	cluster, name, ok := strings.Cut(names, "#")
 	if !ok || err != nil || id <= 0 {
 		return fmt.Errorf("it contains %.200q instead of a cluster, a name and an id", text)
 	}
-	if text[:end] != i.cluster+"#"+i.name {
+	if names != i.cluster+"#"+i.name {
 		i.cluster, i.name = cluster, name
 	}
 	i.ID = id

@@ -205,8 +205,7 @@ func (p *Parts) Go(task func(context.Context) error) {
 
 // Pass lets virtual time pass, and waits for what happens at its end.
 func (p *Parts) Pass(d time.Duration) {
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 }
 
 // Metadata returns the metadata of the cluster "C", whose controllers know some broker groups and hold the entries.
