@@ -5,6 +5,7 @@ package interop
 
 import (
 	"context"
+	"crypto/x509"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -112,7 +113,8 @@ func (e *example) run(t *testing.T, withKeys bool) {
 func (e *example) runWithTLS(t *testing.T) {
 	t.Parallel()
 	authority := testcert.Authority(t)
-	cert := authority.Server(t, "server")
+	// Node's client cannot use TLS with an IP address.
+	cert := authority.Sign(t, &x509.Certificate{DNSNames: []string{"localhost"}, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}})
 	nameServer, grpc := rig.StartSingle(t, "--grpc-cert-file", cert.CertFile, "--grpc-key-file", cert.KeyFile)
 	rig.GoddardWith(t, nil, "topic", "create", "orders", "-n", nameServer)
 	trusting := func(ca *testcert.Pair) []string {
@@ -121,7 +123,7 @@ func (e *example) runWithTLS(t *testing.T) {
 			"GODDARD_TLS=true", "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH=" + ca.CertFile,
 		}
 	}
-	command := append(slices.Clip(e.command), grpc)
+	command := append(slices.Clip(e.command), strings.Replace(grpc, "127.0.0.1", "localhost", 1))
 
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()

@@ -4,15 +4,19 @@
 package interop;
 
 import java.io.BufferedReader;
+import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
-import java.security.Permission;
+import java.nio.file.Path;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
+import jdk.jfr.Recording;
+import jdk.jfr.consumer.RecordingFile;
 
 /** What the classic and the gRPC client share in the test of a listener: they reach one port only, and each round must be delivered. */
 final class Rounds {
@@ -26,28 +30,21 @@ final class Rounds {
   private final Set<String> missing = ConcurrentHashMap.newKeySet();
   private final Set<String> faults = ConcurrentHashMap.newKeySet();
   private final Map<String, Integer> nextByKey = new HashMap<>();
-  private volatile boolean guarded;
+  private final Recording writes = new Recording();
+  private final String address;
 
-  /** Refuses connections of this process to other ports than that of an address. */
-  @SuppressWarnings("removal")
+  /** Begins to record the ports to which this process writes. Only that of the address is allowed. */
   Rounds(String address) {
-    System.setSecurityManager(new SecurityManager() {
-      @Override
-      public void checkPermission(Permission p) {}
+    this.address = address;
+    writes.enable("jdk.SocketWrite").withoutThreshold().withoutStackTrace().with("throttle", "off");
+    writes.start();
+  }
 
-      @Override
-      public void checkPermission(Permission p, Object context) {}
-
-      @Override
-      public void checkConnect(String host, int port) {
-        if (address.endsWith(":" + port)) {
-          guarded = true;
-        } else if (port >= 0) { // -1 is the lookup of a name
-          faults.add("a connection to " + host + ":" + port);
-          throw new SecurityException("only " + address + " is reachable");
-        }
-      }
-    });
+  private void checkPorts() throws IOException {
+    Path file = Path.of(System.getProperty("user.home"), "writes.jfr");
+    writes.dump(file);
+    List<Integer> ports = RecordingFile.readAllEvents(file).stream().map(e -> e.getInt("port")).distinct().toList();
+    Wait.check(ports.size() == 1 && address.endsWith(":" + ports.getFirst()), "the client has used the ports " + ports + ", not only " + address);
   }
 
   /** Sends a round for each line of the input, and prints "@passed LINE" when its messages have arrived. */
@@ -57,7 +54,7 @@ final class Rounds {
       round.send(name);
       Wait.until(missing::toString, 120, () -> missing.isEmpty() || !faults.isEmpty());
       Wait.check(faults.isEmpty(), faults.toString());
-      Wait.check(guarded, "the client's connections bypass the check of ports");
+      checkPorts();
       out.println("@passed " + name);
     }
   }
