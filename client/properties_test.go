@@ -4,6 +4,7 @@
 package client
 
 import (
+	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -83,9 +84,7 @@ func TestPropertiesRoundTrip(t *testing.T) {
 				t.Errorf("%d bytes, estimated %d", len(text), n)
 			}
 			want := map[string]string{"UNIQ_KEY": "ID"}
-			for k, v := range test.text {
-				want[k] = v
-			}
+			maps.Copy(want, test.text)
 			if diff := cmp.Diff(want, message.ParseProperties(text)); diff != "" {
 				t.Errorf("text (-want +got):\n%s", diff)
 			}

@@ -196,10 +196,8 @@ func (s *session) callUntil(
 	if resp.Code == protocol.Success {
 		return resp, nil
 	}
-	for _, code := range alsoOK {
-		if resp.Code == code {
-			return resp, nil
-		}
+	if slices.Contains(alsoOK, resp.Code) {
+		return resp, nil
 	}
 	return nil, responseError(op, addr, resp)
 }

@@ -107,7 +107,7 @@ func (a *Conn) Identify(ctx context.Context, addr string) string {
 	if listed[addr] != "" || a.servers.Has(addr) {
 		return addr
 	}
-	values, err := a.SettingsAt(ctx, NodeSettings(Node{Broker: Broker{Addr: addr}}))
+	values, err := a.SettingsAt(ctx, NodeSettings(Node{Addr: addr}))
 	if err != nil {
 		a.Notice("cannot ask which broker is at %s: %v", addr, err)
 		return addr

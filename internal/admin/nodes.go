@@ -29,7 +29,7 @@ func (a *Conn) Nodes(ctx context.Context, t Target) ([]Node, error) {
 	var nodes []Node
 	for _, b := range info.BrokerAddrTable {
 		for id, addr := range b.BrokerAddrs {
-			n := Node{Broker: Broker{Cluster: b.Cluster, Name: b.BrokerName, Addr: addr}, ID: id}
+			n := Node{Cluster: b.Cluster, Name: b.BrokerName, Addr: addr, ID: id}
 			if t.Has(n.Broker) {
 				nodes = append(nodes, n)
 			}

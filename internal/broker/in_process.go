@@ -65,7 +65,7 @@ func (p InProcess) Send(
 	r, err := p.b.sender.Send(p.b.background.Context(), &produce.Request{
 		SendRequest: *req,
 		Body:        body,
-		Origin:      produce.Origin{Addr: from, Version: protocol.CurrentVersion, Arrived: time.Now()},
+		Addr:        from, Version: protocol.CurrentVersion, Arrived: time.Now(),
 	})
 	if r == nil {
 		return protocol.SendResponse{}, err

@@ -92,7 +92,7 @@ func (o *JavaOptions) propertyOf(variable, option string) (p Setting, ok bool) {
 	}
 	text, isProperty := strings.CutPrefix(option, "-D")
 	key, value, _ := strings.Cut(text, "=")
-	p = Setting{KV: KV{Key: key, Value: value}, Where: variable}
+	p = Setting{Key: key, Value: value, Where: variable}
 	if isProperty {
 		return p, key != ""
 	}
@@ -154,7 +154,7 @@ func (o *JavaOptions) warn(variable, text string) {
 func (o *JavaOptions) UseTLSFile(name string) {
 	for _, s := range slices.Concat(o.BelowFiles.Settings, o.AboveFiles.Settings) {
 		if strings.HasPrefix(s.Key, "tls.") {
-			fallback := Setting{KV: KV{Key: "tls.config.file", Value: name}, Where: s.Where}
+			fallback := Setting{Key: "tls.config.file", Value: name, Where: s.Where}
 			o.BelowFiles.Settings = slices.Insert(o.BelowFiles.Settings, 0, fallback)
 			return
 		}

@@ -13,9 +13,9 @@ import (
 
 func TestReplicasLeaveAServerThatStaysImpaired(t *testing.T) {
 	t.Parallel()
-	slow := health.Record{Impaired: true, Acute: true, Symptom: health.Symptom{Cause: health.SlowDisk}}
+	slow := health.Record{Impaired: true, Acute: true, Cause: health.SlowDisk}
 	onProbation := health.Record{Impaired: true, Symptom: slow.Symptom}
-	wrongClock := health.Record{Impaired: true, Acute: true, Symptom: health.Symptom{Cause: health.WrongClock}}
+	wrongClock := health.Record{Impaired: true, Acute: true, Cause: health.WrongClock}
 	for situation, row := range map[string]struct {
 		record          health.Record
 		lasts, setting  time.Duration

@@ -25,7 +25,7 @@ func TestRepeatedChangeIsAppendedOnce(t *testing.T) {
 	s := &sharing{dir: t.TempDir()}
 	startSharing(t, s)
 	value := strings.Repeat("xy", 100)
-	body, err := json.Marshal(&controller.ChangeMetadata{ID: 7, Change: metadata.Change{Ops: []metadata.Op{metadata.Put("user", "ann", value).If(0)}}})
+	body, err := json.Marshal(&controller.ChangeMetadata{ID: 7, Ops: []metadata.Op{metadata.Put("user", "ann", value).If(0)}})
 	if err != nil {
 		t.Fatal(err)
 	}

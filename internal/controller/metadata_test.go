@@ -182,7 +182,7 @@ func TestEmptyControllersImportTheCopies(t *testing.T) {
 func TestRepeatedChangeTakesEffectOnce(t *testing.T) {
 	t.Parallel()
 	var s controller.State
-	create := controller.Event{Metadata: &controller.ChangeMetadata{ID: 7, Change: metadata.Change{Ops: []metadata.Op{metadata.Put("user", "ann", 1).If(0)}}}}
+	create := controller.Event{Metadata: &controller.ChangeMetadata{ID: 7, Ops: []metadata.Op{metadata.Put("user", "ann", 1).If(0)}}}
 	if err := errors.Join(s.Apply(create).Err, s.Apply(create).Err); err != nil || s.Metadata.Table.Revision() != 1 {
 		t.Errorf("got %v, revision %d", err, s.Metadata.Table.Revision())
 	}

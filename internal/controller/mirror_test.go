@@ -15,7 +15,7 @@ func TestMirroredGroupWaitsForItsFirstServer(t *testing.T) {
 	t.Parallel()
 	s := &State{Mirror: new(Mirror)}
 	decide := func(group, phase, first string) Event {
-		return Event{Mirror: &MirroredGroup{Name: group, MirrorDecision: protocol.MirrorDecision{Phase: phase, First: first}}}
+		return Event{Mirror: &MirroredGroup{Name: group, Phase: phase, First: first}}
 	}
 	register := func(server string, epoch int32) Event {
 		return Event{Register: &Register{Group: "east", Addr: server + ":10911", Instance: server, Server: server, Epoch: epoch, LogEnd: 100}}
@@ -77,7 +77,7 @@ func TestUndoAndPromotionExcludeEachOther(t *testing.T) {
 		{"a late undo", "a", protocol.MirrorUndoing, "3", false},
 		{"a promoted group is forgotten", "b", protocol.MirrorForgotten, "", false},
 	} {
-		e := &MirroredGroup{Name: step.group, Undo: step.undo, MirrorDecision: protocol.MirrorDecision{Phase: step.phase}}
+		e := &MirroredGroup{Name: step.group, Undo: step.undo, Phase: step.phase}
 		if err := s.Apply(Event{Mirror: e}).Err; (err == nil) != step.accepted {
 			t.Fatalf("%s: %v", step.name, err)
 		}

@@ -20,7 +20,7 @@ type planning struct {
 }
 
 func newPlanning(s *State, reports map[string]protocol.ServerReport) *planning {
-	p := &planning{state: s, reports: reports, Layout: Layout{Placement: &Placement{Rate: DefaultRate}, Replaced: map[string]string{}}}
+	p := &planning{state: s, reports: reports, Placement: &Placement{Rate: DefaultRate}, Replaced: map[string]string{}}
 	if s.Placement != nil {
 		p.Placement = s.Placement.Clone()
 	}

@@ -49,7 +49,7 @@ func (u *upgrading) controllerReports(id uint64, format int, ago time.Duration) 
 }
 
 func (u *upgrading) brokerReports(id int64, format int, ago time.Duration) {
-	u.view.live.Heard(u.now.Add(-ago), "g", id, Heartbeat{Registration: 1, Formats: protocol.Formats{Format: format}})
+	u.view.live.Heard(u.now.Add(-ago), "g", id, Heartbeat{Registration: 1, Format: format})
 }
 
 func TestWhatKeepsAnUpgradeFromFinishing(t *testing.T) {

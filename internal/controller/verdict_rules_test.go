@@ -17,7 +17,7 @@ func (e *election) blame(id int64, cause health.Cause, acute bool) {
 	if e.verdict == nil {
 		e.verdict = health.Verdict{}
 	}
-	e.verdict[serverOf(e.g.Replica(id))] = health.Record{Impaired: true, Acute: acute, Symptom: health.Symptom{Cause: cause}}
+	e.verdict[serverOf(e.g.Replica(id))] = health.Record{Impaired: true, Acute: acute, Cause: cause}
 	e.judged = e.now
 }
 

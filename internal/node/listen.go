@@ -28,8 +28,7 @@ type ListenError struct {
 
 func (e *ListenError) Error() string {
 	why := e.Err
-	var number syscall.Errno
-	if errors.As(e.Err, &number) {
+	if number, ok := errors.AsType[syscall.Errno](e.Err); ok {
 		why = number
 	}
 	return fmt.Sprintf("the %s cannot listen on %s: %v", e.Role, e.Addr, why)

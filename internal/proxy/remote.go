@@ -163,7 +163,7 @@ func (r *remote) poll(
 			NeedBytes int32 `header:"needBytes"`
 		}
 		err = header.Decode(resp.Fields, &more)
-		return &protocol.PopResult{PopResponse: protocol.PopResponse{NeedBytes: more.NeedBytes}}, nil, err
+		return &protocol.PopResult{NeedBytes: more.NeedBytes}, nil, err
 	}
 	if err != nil {
 		return nil, nil, err

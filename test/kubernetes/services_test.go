@@ -134,7 +134,7 @@ func serveDNS(conn net.PacketConn) {
 
 func answerDNS(id uint16, q dnsmessage.Question) *dnsmessage.Message {
 	m := &dnsmessage.Message{
-		Header:    dnsmessage.Header{ID: id, Response: true, Authoritative: true},
+		ID: id, Response: true, Authoritative: true,
 		Questions: []dnsmessage.Question{q},
 	}
 	addrs := services.Load().names[strings.TrimSuffix(q.Name.String(), ".")]

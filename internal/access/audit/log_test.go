@@ -139,7 +139,7 @@ func TestQueryOfActions(t *testing.T) {
 		l.Add(Entry{Time: begin.Add(hour * time.Hour), Action: "other"})
 	}
 	for quick, want := range map[bool]int{false: 3, true: 2} {
-		q := Query{Filter: Filter{Since: begin.Add(2 * time.Hour)}, Limit: 10, Actions: []string{"wanted"}, Quick: quick}
+		q := Query{Since: begin.Add(2 * time.Hour), Limit: 10, Actions: []string{"wanted"}, Quick: quick}
 		if entries, more, err := l.Answer(q); len(entries) != want || more || err != nil {
 			t.Errorf("quick %t: %d entries, want %d; more %t, %v", quick, len(entries), want, more, err)
 		}

@@ -206,8 +206,7 @@ func answerOf(err error) *remoting.Command {
 	if errors.Is(err, budget.ErrNoMemory) {
 		err = ErrNoMemory
 	}
-	var e *protocol.Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*protocol.Error](err); ok {
 		return &remoting.Command{Code: e.Code, Remark: e.Remark}
 	}
 	return &remoting.Command{Code: protocol.SystemError, Remark: err.Error()}

@@ -59,7 +59,7 @@ func ownMaster(ctx context.Context, a *admin.Conn, group string) (admin.Node, er
 }
 
 func nodeAt(group, addr string) admin.Node {
-	return admin.Node{Broker: admin.Broker{Name: group, Addr: addr}}
+	return admin.Node{Name: group, Addr: addr}
 }
 
 // sourceMaster returns the master of a group at the source, and its settings.

@@ -100,7 +100,7 @@ func unregistered(ctx context.Context, a *admin.Conn, nodes []admin.Node) ([]adm
 			if registered[r.BrokerAddr] {
 				continue
 			}
-			s := admin.NodeSettings(admin.Node{Broker: admin.Broker{Cluster: groups[name].Cluster, Name: name, Addr: r.BrokerAddr}, ID: r.BrokerID})
+			s := admin.NodeSettings(admin.Node{Cluster: groups[name].Cluster, Name: name, Addr: r.BrokerAddr, ID: r.BrokerID})
 			s.Stopped = !r.Alive
 			if i := slices.IndexFunc(others, func(o admin.SettingsServer) bool { return o.Addr == s.Addr }); i < 0 {
 				others = append(others, s)

@@ -29,7 +29,7 @@ func PlanOffsetDeletion(ctx context.Context, a *admin.Conn, t admin.Target, grou
 	if err != nil {
 		return nil, err
 	}
-	plan := &OffsetDeletion{DeleteOffsetsHeader: protocol.DeleteOffsetsHeader{Group: group, Topic: topic}}
+	plan := &OffsetDeletion{Group: group, Topic: topic}
 	op := "check the offsets of group " + group
 	previews, err := admin.Each(op, masters, func(b admin.Broker) (*protocol.DeletedOffsets, error) {
 		resp, err := plan.send(ctx, a, b, protocol.PreviewDeleteOffsets)

@@ -65,7 +65,7 @@ func PlanReleases(ctx context.Context, a *admin.Conn, t admin.Target, topic stri
 		case "":
 			continue
 		case ForgetDeparted:
-			r.deletion = &OffsetDeletion{DeleteOffsetsHeader: protocol.DeleteOffsetsHeader{Group: group, Topic: topic}, Brokers: masters}
+			r.deletion = &OffsetDeletion{Group: group, Topic: topic, Brokers: masters}
 		case ForgetTopic:
 			r.deletion, err = PlanOffsetDeletion(ctx, a, t, group, topic)
 			if admin.IsCode(err, protocol.IllegalOperation) { // For example, the group has lanes.

@@ -41,7 +41,7 @@ func TestJobsRepeatRequestsWhileTheBrokerLacksMemory(t *testing.T) {
 			return err
 		},
 		"a resend": func(a *admin.Conn, b admin.Broker) error {
-			m := &Stored{Record: message.Record{Properties: message.AppendProperty(nil, "RETRY_TOPIC", "T")}}
+			m := &Stored{Properties: message.AppendProperty(nil, "RETRY_TOPIC", "T")}
 			m.Topic = []byte("%DLQ%G")
 			r := newResending(a, &ResendJob{Group: "G"})
 			for {

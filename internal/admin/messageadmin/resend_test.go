@@ -40,7 +40,7 @@ func TestResendWithoutAnAnswerIsSaidToBeUnknown(t *testing.T) {
 		return a
 	}
 	r := newResending(open(l.Addr().String()), &ResendJob{Group: "G"})
-	m := &Stored{Record: message.Record{Topic: []byte("%DLQ%G"), Body: []byte("x"), Properties: message.AppendProperty(nil, "RETRY_TOPIC", "T")}}
+	m := &Stored{Topic: []byte("%DLQ%G"), Body: []byte("x"), Properties: message.AppendProperty(nil, "RETRY_TOPIC", "T")}
 	_, err = r.step(t.Context(), admin.Broker{Name: "b", Addr: l.Addr().String()}, []*Stored{m})
 	if !errors.As(err, new(unanswered)) || aboutMessage(err) {
 		t.Errorf("%v, want that it is not known", err)

@@ -78,7 +78,7 @@ func Tracks(ctx context.Context, a *admin.Conn, m *Stored) ([]Track, error) {
 		names = append(names, groupadmin.GroupName(g))
 	}
 	return admin.Each("ask for the groups of the message", names, func(g groupadmin.GroupName) (Track, error) {
-		t := Track{Group: string(g), MessageState: protocol.MessageState{Status: protocol.StatusUnknown}, State: TrackUnknown}
+		t := Track{Group: string(g), Status: protocol.StatusUnknown, State: TrackUnknown}
 		t.Err = t.read(ctx, a, m)
 		return t, nil
 	})

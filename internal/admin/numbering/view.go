@@ -61,7 +61,7 @@ func viewOfRoute(ctx context.Context, c *admin.Conn, topic string) *view {
 	}
 	var groups []*holder
 	for _, b := range route.New(topic, data).Brokers {
-		groups = append(groups, &holder{Broker: admin.Broker{Name: b.Name, Addr: b.Addr(protocol.MasterID)}, master: b.Master() != ""})
+		groups = append(groups, &holder{Name: b.Name, Addr: b.Addr(protocol.MasterID), master: b.Master() != ""})
 	}
 	v.ask(ctx, c, groups)
 	return v
@@ -80,7 +80,7 @@ func viewOfCluster(ctx context.Context, c *admin.Conn, topic string) (*view, err
 			continue
 		}
 		addr := route.Broker{Name: name, Addrs: b.BrokerAddrs}.Addr(protocol.MasterID)
-		groups = append(groups, &holder{Broker: admin.Broker{Name: name, Addr: addr}, master: b.Master() != ""})
+		groups = append(groups, &holder{Name: name, Addr: addr, master: b.Master() != ""})
 	}
 	v := &view{topic: topic}
 	failed := v.ask(ctx, c, groups)
@@ -109,7 +109,7 @@ func viewOfCluster(ctx context.Context, c *admin.Conn, topic string) (*view, err
 			v.unknown = fmt.Errorf("%s: %w", name, failed[name])
 		}
 		if defined[name] != nil {
-			h := &holder{Broker: admin.Broker{Name: name}}
+			h := &holder{Name: name}
 			h.setConfig(defined[name])
 			v.holders = append(v.holders, h)
 		}

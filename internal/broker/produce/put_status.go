@@ -85,8 +85,7 @@ func RecordSize(m *store.Message) int {
 
 // errorAnswer returns the error that a client receives for err.
 func errorAnswer(err error) *protocol.Error {
-	var e *protocol.Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*protocol.Error](err); ok {
 		return e
 	}
 	return &protocol.Error{Code: protocol.SystemError, Remark: err.Error()}

@@ -31,7 +31,7 @@ func TestSendFailsOnlyWhileItsTopicRefusesSends(t *testing.T) {
 	}
 	sender := New(Deps{Topics: topics, Settings: func() *Settings { return &Settings{} }})
 	check := func(name string) error {
-		s := newSending(sender, &Request{SendRequest: protocol.SendRequest{Topic: []byte(name)}})
+		s := newSending(sender, &Request{Topic: []byte(name)})
 		defer s.done()
 		_, err := sender.check(s)
 		return err

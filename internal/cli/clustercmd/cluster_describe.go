@@ -221,7 +221,7 @@ func addReplicas(ctx context.Context, a *admin.Conn, target admin.Target, facts 
 			if r.Alive || addrs[r.BrokerAddr] {
 				continue
 			}
-			n := admin.Node{Broker: admin.Broker{Cluster: clusters[name], Name: name, Addr: r.BrokerAddr}, ID: r.BrokerID}
+			n := admin.Node{Cluster: clusters[name], Name: name, Addr: r.BrokerAddr, ID: r.BrokerID}
 			if g.MasterID != nil && *g.MasterID == r.BrokerID {
 				n.ID = protocol.MasterID
 			}

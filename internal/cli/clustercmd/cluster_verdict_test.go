@@ -30,7 +30,7 @@ func stateWith(stopped ...string) *clusteradmin.ClusterState {
 func TestClusterVerdict(t *testing.T) {
 	t.Parallel()
 	master := func(key, value string) []clusteradmin.NodeInfo {
-		return []clusteradmin.NodeInfo{{Node: admin.Node{Broker: admin.Broker{Name: "a"}}, Table: map[string]string{key: value}}}
+		return []clusteradmin.NodeInfo{{Name: "a", Table: map[string]string{key: value}}}
 	}
 	nearlyFull := master("commitLogDiskRatio", "0.87")
 	full := master(protocol.SendRefusalKey, "the disk is full")

@@ -5,6 +5,7 @@ package definitions
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 
@@ -35,9 +36,7 @@ func apply(d *clusteradmin.Defined, text string) (string, error) {
 	for _, g := range p.Groups {
 		put(d.Groups, g.Config.GroupName, g.Brokers, g.Config)
 	}
-	for key, value := range p.Settings {
-		d.Settings[key] = value
-	}
+	maps.Copy(d.Settings, p.Settings)
 	var changes []string
 	for _, c := range p.Changes {
 		changes = append(changes, fmt.Sprintf("%d %s %v %s", c.Line, c.Name, c.Brokers, c.Text))

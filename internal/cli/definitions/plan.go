@@ -34,7 +34,7 @@ type Change struct {
 
 // Plan compares the file with a cluster. The error is Faults.
 func (f *File) Plan(d *clusteradmin.Defined) (*Plan, error) {
-	p := &Plan{Definitions: protocol.Definitions{Settings: map[string]string{}}}
+	p := &Plan{Settings: map[string]string{}}
 	var faults Faults
 	for _, s := range f.settings {
 		p.planSetting(&faults, d, s)

@@ -31,7 +31,7 @@ func (s *Store) findQueues(kind string) ([]*Queue, error) {
 	var queues []*Queue
 	for _, name := range p.Names() {
 		stream := p.Stream(name)
-		q := &Queue{Topic: name.Topic, ID: name.ID, Dir: filepath.Dir(stream.Path(0)), Run: Run{FileSize: pack.PageSize}}
+		q := &Queue{Topic: name.Topic, ID: name.ID, Dir: filepath.Dir(stream.Path(0)), FileSize: pack.PageSize}
 		for _, start := range stream.Starts() {
 			q.Files = append(q.Files, RunFile{Path: stream.Path(start), Start: start, Size: pack.PageSize, packed: stream})
 		}

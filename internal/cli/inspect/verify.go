@@ -100,7 +100,7 @@ func verify(ctx context.Context, o Options) (*Report, error) {
 	if o.MaxFindings <= 0 {
 		o.MaxFindings = 1000
 	}
-	v := &verifier{ctx: ctx, o: o, r: &Report{Store: o.Store.Root, CutAt: -1}, logCheck: logCheck{cutAt: -1}}
+	v := &verifier{ctx: ctx, o: o, r: &Report{Store: o.Store.Root, CutAt: -1}, cutAt: -1}
 	for _, step := range []func() error{
 		v.survey, v.findQueues, v.findIndex, v.walkLog, v.endLog, v.endQueues, v.endIndex, v.checkStates, v.checkCompacted, v.checkSegments,
 	} {

@@ -77,7 +77,7 @@ func TestBodiesStayInTheTemporaryDirectory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := &messageadmin.Stored{Record: message.Record{Body: []byte("foreign"), Properties: message.AppendProperty(nil, message.PropUniqueKey, "authorized_keys")}}
+	m := &messageadmin.Stored{Body: []byte("foreign"), Properties: message.AppendProperty(nil, message.PropUniqueKey, "authorized_keys")}
 	if file, err := saveBody(m); err == nil {
 		t.Errorf("a body was written to %s", file)
 	}

@@ -48,7 +48,7 @@ var proxyKeys = map[string]string{
 
 func readProxyFile(name string) (proxyFile, error) {
 	layer, err := config.JSONFile(name)
-	p := proxyFile{Layer: config.Layer{Source: config.FromFile, Warnings: layer.Warnings}, name: name}
+	p := proxyFile{Source: config.FromFile, Warnings: layer.Warnings, name: name}
 	for _, set := range layer.Settings {
 		switch value := strings.TrimSpace(set.Value); set.Key {
 		case "proxyMode":

@@ -75,7 +75,7 @@ func TestWhatFollowsFromARecord(t *testing.T) {
 	for _, cause := range causes {
 		for _, impaired := range []bool{false, true} {
 			for _, acute := range []bool{false, true} {
-				r := Record{Impaired: impaired, Acute: acute, Symptom: Symptom{Cause: cause}}
+				r := Record{Impaired: impaired, Acute: acute, Cause: cause}
 				got := []bool{r.Disabled(), r.Slows(), r.OnProbation()}
 				want := []bool{
 					acute && slices.Contains(disabling, cause),

@@ -20,7 +20,7 @@ type trial struct {
 var healthy = Report{Measured: true, SyncMillis: 2, SyncFloorMillis: 1, RoundTripMillis: 1, LagMillis: 1, DiskPercent: 20, DiskLimitPercent: 85}
 
 func newTrial(servers int) *trial {
-	tr := &trial{now: time.Unix(1000, 0), Cluster: Cluster{Groups: [][]Broker{nil}}}
+	tr := &trial{now: time.Unix(1000, 0), Groups: [][]Broker{nil}}
 	for id := 1; id <= servers; id++ {
 		tr.Servers = append(tr.Servers, fmt.Sprint(id))
 		tr.Groups[0] = append(tr.Groups[0], Broker{ID: int64(id), Server: fmt.Sprint(id), Master: id == 1, Report: new(healthy)})

@@ -103,7 +103,7 @@ func (m *member) deliveryOf(from *source, head protocol.PopResponse, stored *mes
 	popped, err := head.Handle(from.Name, unchanged, stored.QueueID, stored.QueueOffset, own)
 	failures := max(popped.Redeliveries, stored.ReconsumeTimes)
 	return &delivery{admin: m.s.admin, broker: from.Broker, group: m.Group,
-		receipt: receipt{topic: m.Topic, handle: popped.Handle, attempt: int(failures) + 1, last: failures >= from.Retries}}, err
+		topic: m.Topic, handle: popped.Handle, attempt: int(failures) + 1, last: failures >= from.Retries}, err
 }
 
 func (d *delivery) message(stored *messageadmin.Stored, body []byte) Message {

@@ -55,7 +55,7 @@ func (s *Snapshot) AddMeasured(f *findings.Facts, silent func(addr string) bool)
 		if !b.Missing {
 			continue
 		}
-		node := admin.Node{Broker: admin.Broker{Cluster: b.Cluster, Name: b.Name, Addr: b.Address}, ID: b.ID}
+		node := admin.Node{Cluster: b.Cluster, Name: b.Name, Addr: b.Address, ID: b.ID}
 		f.Missing = append(f.Missing, findings.MissingBroker{Node: node, Seen: b.Seen, NoMaster: slices.Contains(absent, b.Name)})
 		named := func(name string) bool { return name == b.Name && slices.Contains(absent, name) }
 		f.Masterless = slices.DeleteFunc(f.Masterless, named)

@@ -56,7 +56,7 @@ func (old JavaTrends) Observe(s *Snapshot, all map[string]map[protocol.MessageQu
 				Waiting: growth.Lag,
 				Rates:   &protocol.LagRates{In: growth.In, Out: growth.Out},
 			}
-			s.Faults = append(s.Faults, groupcause.Cause{Fault: groupcause.Fault{GroupFault: fault, Broker: at.broker}})
+			s.Faults = append(s.Faults, groupcause.Cause{GroupFault: fault, Broker: at.broker})
 		}
 	}
 	return next

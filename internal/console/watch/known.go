@@ -47,7 +47,7 @@ func (b *KnownBroker) Is(n *admin.Node) bool {
 }
 
 func (b *KnownBroker) Title() string {
-	return (&admin.Node{Broker: admin.Broker{Name: b.Name}, ID: b.ID}).Title()
+	return (&admin.Node{Name: b.Name, ID: b.ID}).Title()
 }
 
 const (

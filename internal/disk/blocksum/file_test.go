@@ -29,7 +29,7 @@ func openDir(t *testing.T, disk *faultfs.Disk, keep bool) *Dir {
 
 // fileOf returns data as files of 100 bytes with blocks of 32 bytes.
 func fileOf(d *Dir, data []byte) File {
-	return File{Table: d.Table("T", 0), Layout: Layout{BlockBytes: 32, FileBytes: 100}, Data: bytes.NewReader(data)}
+	return File{Table: d.Table("T", 0), BlockBytes: 32, FileBytes: 100, Data: bytes.NewReader(data)}
 }
 
 // noticed reports whether a flipped bit in a byte of the data makes the read of that byte fail.

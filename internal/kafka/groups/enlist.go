@@ -78,7 +78,7 @@ func otherMasters(t *backend.Topic, committed []slot) (slots []slot) {
 	for _, q := range t.Queues {
 		if !reached[q.Broker] {
 			reached[q.Broker] = true
-			slots = append(slots, slot{broker: q.Broker, GroupOffset: protocol.GroupOffset{Topic: t.Name, QueueID: q.ID, Offset: protocol.NoOffset}})
+			slots = append(slots, slot{broker: q.Broker, Topic: t.Name, QueueID: q.ID, Offset: protocol.NoOffset})
 		}
 	}
 	return slots

@@ -84,7 +84,7 @@ func (h *Handler) join(ctx context.Context, call *backend.Call, req *kmsg.JoinGr
 		return nil, err
 	}
 	body := &protocol.JoinGroupBody{
-		GroupMember:     protocol.GroupMember{Group: group, ID: req.MemberID, Instance: text(req.InstanceID)},
+		Group: group, ID: req.MemberID, Instance: text(req.InstanceID),
 		Client:          clientName(call),
 		Addr:            call.Addr.String(),
 		AsksForID:       req.Version >= 4,
@@ -131,7 +131,7 @@ func (h *Handler) sync(ctx context.Context, call *backend.Call, req *kmsg.SyncGr
 		protocolType = described.ProtocolType
 	}
 	body := &protocol.SyncGroupBody{
-		GroupMember: protocol.GroupMember{Group: group, ID: req.MemberID, Instance: text(req.InstanceID), Generation: req.Generation},
+		Group: group, ID: req.MemberID, Instance: text(req.InstanceID), Generation: req.Generation,
 	}
 	for _, a := range req.GroupAssignment {
 		body.Assignments = append(body.Assignments, protocol.CoordinatedMember{ID: a.MemberID, Assignment: a.MemberAssignment})

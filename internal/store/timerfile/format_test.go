@@ -23,7 +23,7 @@ func FuzzDecode(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add(b)
-	f.Add(AppendUnit(nil, &Unit{Entry: Entry{Slot: begin, Due: begin + 1, Physical: 100, Size: 100}, Previous: NoUnit}, begin))
+	f.Add(AppendUnit(nil, &Unit{Slot: begin, Due: begin + 1, Physical: 100, Size: 100, Previous: NoUnit}, begin))
 	f.Add((&Checkpoint{Java: JavaCheckpoint{ReadTime: begin}, Mark: Mark{Precision: second}}).Encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if u, ok, full := DecodeUnit(b, second); ok {

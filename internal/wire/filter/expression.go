@@ -50,7 +50,7 @@ func parseExpression(source string, strict bool) (*Expr, error) {
 	if len(source) > MaxLength {
 		return nil, newSyntaxError(source[:MaxLength], MaxLength, MaxLength, fmt.Sprintf("at most %d bytes", MaxLength), "")
 	}
-	p := parser{lexer: lexer{source: source}, slots: map[string]uint16{}, strict: strict}
+	p := parser{source: source, slots: map[string]uint16{}, strict: strict}
 	root, err := p.parse()
 	if err != nil {
 		return nil, err

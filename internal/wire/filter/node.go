@@ -4,6 +4,7 @@
 package filter
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -85,12 +86,7 @@ func (t *texts) has(b []byte) bool {
 		_, ok := t.set[string(b)]
 		return ok
 	}
-	for _, s := range t.list {
-		if s == string(b) {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(t.list, string(b))
 }
 
 // isDirect reports whether the node compares a property with a constant number or string.

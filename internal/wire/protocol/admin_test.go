@@ -7,6 +7,7 @@ import (
 	"bufio"
 	"bytes"
 	"encoding/json"
+	"maps"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -268,9 +269,7 @@ func TestFaultyOffsetHeaders(t *testing.T) {
 	}
 	for field, value := range map[string]string{"consumerGroup": "", "topic": "", "queueId": "x", "commitOffset": "99999999999999999999"} {
 		bad := fieldMap{}
-		for k, v := range good {
-			bad[k] = v
-		}
+		maps.Copy(bad, good)
 		if bad[field] = value; value == "" {
 			delete(bad, field)
 		}

@@ -237,7 +237,7 @@ func (r *storyRig) pop(group, member, tags string) *protocol.AckHeader {
 		MaxMessages:   1,
 		InvisibleTime: 10_000,
 		Exp:           tags,
-		MemberFields:  protocol.MemberFields{MemberID: member},
+		MemberID:      member,
 	}, nil)
 	records, err := message.DecodeAll(resp.Body)
 	r.must(err)

@@ -136,7 +136,7 @@ func TestSendsToTopicsThatAreNotDurableRunOnThePool(t *testing.T) {
 		t.Fatal("the first send did not create the topic in memory")
 	}
 	for topic, want := range map[string]bool{durable: false, fresh: true} {
-		req := &produce.Request{SendRequest: protocol.SendRequest{Topic: []byte(topic)}, Origin: produce.Origin{Inline: true}}
+		req := &produce.Request{Topic: []byte(topic), Inline: true}
 		_, err := r.Probe().Sender.Start(req, nil, nil) // without a body: it is not stored
 		if got := errors.Is(err, produce.ErrWouldBlock); got != want {
 			t.Errorf("durable: %v, runs on the pool: %v", !want, got)

@@ -7,6 +7,7 @@ package broker_test
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -106,9 +107,7 @@ func TestWhatIsADuplicate(t *testing.T) {
 				}
 				body, pairs, _ = strings.Cut(c.second, " ")
 				more, before := props(pairs), r.Probe().Store.LogEnd()
-				for k, v := range c.more {
-					more[k] = v
-				}
+				maps.Copy(more, c.more)
 				second := r.sendPatiently(topic, body, more)
 				if stored := r.Probe().Store.LogEnd() > before; stored == c.duplicate {
 					t.Errorf("stored: %t", stored)

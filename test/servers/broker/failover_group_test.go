@@ -229,7 +229,7 @@ func startServer(t testing.TB, cfg broker.Config, change ...func(*broker.Deps)) 
 	t.Helper()
 	main, slaves := listenAt(t, cfg.Identity.Port), listenAt(t, cfg.Identity.HAPort)
 	cfg.Identity.Port, cfg.Identity.HAPort = int32(main.Addr().(*net.TCPAddr).Port), int32(slaves.Addr().(*net.TCPAddr).Port)
-	r := &replica{running: running{TB: t, cfg: cfg, addr: main.Addr().String(), log: &logText{}}}
+	r := &replica{TB: t, cfg: cfg, addr: main.Addr().String(), log: &logText{}}
 	deps := r.testDeps()
 	deps.Slaves = slaves
 	for _, f := range change {

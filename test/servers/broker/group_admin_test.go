@@ -6,6 +6,7 @@
 package broker_test
 
 import (
+	"maps"
 	"strconv"
 	"strings"
 	"testing"
@@ -105,9 +106,7 @@ func TestDeleteGroup(t *testing.T) {
 			r.Probe().Offsets.Commit(topic, g, 0, 5)
 			r.join(r.dial(nil), "client", g, protocol.Clustering)
 			e := ext{"groupName": g}
-			for k, v := range c.fields {
-				e[k] = v
-			}
+			maps.Copy(e, c.fields)
 			r.call(protocol.DeleteSubscriptionGroup, e).is(protocol.Success, "")
 			if r.Probe().Groups.Get(g) != nil {
 				t.Error("it is still there, or again")

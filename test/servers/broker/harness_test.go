@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"strings"
 	"sync"
@@ -304,9 +305,7 @@ func sendExt(topic string, more ext) ext {
 		"a": "producers", "b": topic, "c": protocol.TopicDefault, "d": 4, "e": 0, "f": 0, "g": time.Now().UnixMilli(), "h": 0,
 		"i": "", "j": 0, "k": false, "m": false,
 	}
-	for k, v := range more {
-		e[k] = v
-	}
+	maps.Copy(e, more)
 	return e
 }
 
@@ -367,9 +366,7 @@ func pullExt(topic, group string, offset int64, more ext) ext {
 		"consumerGroup": group, "topic": topic, "queueId": 0, "queueOffset": offset, "maxMsgNums": 32, "sysFlag": protocol.PullSubscription,
 		"commitOffset": 0, "suspendTimeoutMillis": 0, "subscription": "*", "subVersion": 0, "expressionType": "TAG",
 	}
-	for k, v := range more {
-		e[k] = v
-	}
+	maps.Copy(e, more)
 	return e
 }
 
@@ -423,7 +420,7 @@ func subscription(t testing.TB, topic, expression string, version int64) *protoc
 // propertyText writes name=value pairs with blanks between as property text: "a=1 b=2".
 func propertyText(pairs string) []byte {
 	var p []byte
-	for _, pair := range strings.Fields(pairs) {
+	for pair := range strings.FieldsSeq(pairs) {
 		name, value, _ := strings.Cut(pair, "=")
 		p = message.AppendProperty(p, name, value)
 	}

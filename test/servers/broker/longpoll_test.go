@@ -7,6 +7,7 @@ package broker_test
 
 import (
 	"fmt"
+	"maps"
 	"testing"
 	"time"
 
@@ -25,9 +26,7 @@ const long = 5 * testTimeout
 func (r *running) held(topic, group string, offset int64, hold time.Duration, more ext) <-chan timedAnswer {
 	r.Helper()
 	e := pullExt(topic, group, offset, ext{"sysFlag": holdFlag, "suspendTimeoutMillis": hold.Milliseconds()})
-	for k, v := range more {
-		e[k] = v
-	}
+	maps.Copy(e, more)
 	got := make(chan timedAnswer, 1)
 	r.dial(nil).Go(&remoting.Command{Code: protocol.PullMessage, Fields: e.fields()}, testTimeout, func(a *remoting.Command, err error) {
 		if err != nil {

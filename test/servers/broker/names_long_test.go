@@ -8,6 +8,7 @@ package broker_test
 import (
 	"bytes"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -81,9 +82,7 @@ func TestNamesInAllRequests(t *testing.T) {
 			routes := r.Routes()
 			for _, hostile := range hostile {
 				e := ext{}
-				for k, v := range otherFields {
-					e[k] = v
-				}
+				maps.Copy(e, otherFields)
 				for _, field := range nameFields {
 					e[field] = hostile
 				}
@@ -95,9 +94,7 @@ func TestNamesInAllRequests(t *testing.T) {
 				r.commit(topic, group, 0, 1)
 				for _, swap := range [][]string{{"topic", "b"}, {"group", "consumerGroup", "srcGroup"}, {"topic", "group", "srcGroup"}} {
 					some := ext{}
-					for k, v := range e {
-						some[k] = v
-					}
+					maps.Copy(some, e)
 					for _, field := range swap {
 						some[field] = map[bool]string{true: topic, false: group}[field == "topic" || field == "b"]
 					}

@@ -6,6 +6,7 @@
 package broker_test
 
 import (
+	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -23,9 +24,7 @@ func nowMillis() int64 { return time.Now().UnixMilli() }
 func (r *running) reset(topic, group string, more ext) answer {
 	r.Helper()
 	e := ext{"topic": topic, "group": group, "timestamp": -1, "isForce": true, "queueId": -1}
-	for k, v := range more {
-		e[k] = v
-	}
+	maps.Copy(e, more)
 	return r.call(protocol.InvokeBrokerToResetOffset, e)
 }
 
@@ -194,9 +193,7 @@ func TestCloneOffset(t *testing.T) {
 		t.Run(c.situation, func(t *testing.T) {
 			to := r.group()
 			e := ext{"srcGroup": from, "destGroup": to}
-			for k, v := range c.fields {
-				e[k] = v
-			}
+			maps.Copy(e, c.fields)
 			r.call(protocol.CloneGroupOffset, e).is(protocol.Success, "")
 			want := map[int32]int64{0: 7, 1: 8}
 			if !c.copied {

@@ -7,6 +7,7 @@ package broker_test
 
 import (
 	"bytes"
+	"maps"
 	"os"
 	"path/filepath"
 	"testing"
@@ -27,9 +28,7 @@ const (
 func (r *running) committed(topic, group string, queue any, more ext) answer {
 	r.Helper()
 	e := ext{"consumerGroup": group, "topic": topic, "queueId": queue}
-	for k, v := range more {
-		e[k] = v
-	}
+	maps.Copy(e, more)
 	return r.call(protocol.QueryConsumerOffset, e)
 }
 

@@ -7,6 +7,7 @@ package broker_test
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 
@@ -17,9 +18,7 @@ import (
 func (r *running) query(topic, key string, more ext) answer {
 	r.Helper()
 	e := ext{"topic": topic, "key": key, "maxNum": 32, "beginTimestamp": 0, "endTimestamp": int64(1) << 62}
-	for k, v := range more {
-		e[k] = v
-	}
+	maps.Copy(e, more)
 	return r.call(protocol.QueryMessage, e)
 }
 

@@ -26,7 +26,7 @@ import (
 func startWithTopicQuota(t *testing.T, topic string, messages int64, change ...func(*broker.Config)) *running {
 	t.Helper()
 	limiter := quota.NewLimiter(metadata.InMemory(), slog.New(slog.DiscardHandler))
-	limit := quota.Change{Subject: quota.Subject{Kind: quota.Topic, Name: topic}, Messages: &messages}
+	limit := quota.Change{Kind: quota.Topic, Name: topic, Messages: &messages}
 	if _, err := limiter.Change(t.Context(), &limit); err != nil {
 		t.Fatal(err)
 	}

@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -115,9 +116,7 @@ func (r *running) readRecords(topic string, queue int, more ext) (all []message.
 	r.until("the queue is read", func() bool {
 		for {
 			e := ext{"queueId": queue}
-			for k, v := range more {
-				e[k] = v
-			}
+			maps.Copy(e, more)
 			switch a := r.pull(topic, protocol.GroupTools, offset, e); a.Code {
 			case protocol.Success, protocol.PullRetryImmediately:
 				all = append(all, a.records()...)

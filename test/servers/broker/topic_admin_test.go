@@ -6,6 +6,7 @@
 package broker_test
 
 import (
+	"maps"
 	"strings"
 	"testing"
 
@@ -22,9 +23,7 @@ func topicExt(name string, more ext) ext {
 		"topic": name, "defaultTopic": "TBW102", "readQueueNums": 1, "writeQueueNums": 1, "perm": 6, "topicFilterType": "SINGLE_TAG",
 		"topicSysFlag": 0, "order": false,
 	}
-	for k, v := range more {
-		e[k] = v
-	}
+	maps.Copy(e, more)
 	return e
 }
 
@@ -208,9 +207,7 @@ func TestAllTopicsInPages(t *testing.T) {
 	for seq := 0; seq < r.Probe().Topics.Len(); seq += 7 {
 		a := r.success(protocol.GetAllTopicConfig, ext{"topicSeq": seq, "dataVersion": version, "maxTopicNum": 7})
 		a.decode(&page)
-		for n, c := range page.TopicConfigTable {
-			got[n] = c
-		}
+		maps.Copy(got, page.TopicConfigTable)
 		version = `{"counter":` + itoa(page.DataVersion.Counter) + `,"stateVersion":0,"timestamp":` + itoa(page.DataVersion.Timestamp) + "}"
 	}
 	if d := cmp.Diff(all.TopicConfigTable, got); d != "" {

@@ -7,6 +7,7 @@ package broker_test
 
 import (
 	"context"
+	"maps"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -53,9 +54,7 @@ func endExt(h half, how int, more ext) ext {
 		"producerGroup": h.group, "tranStateTableOffset": h.queueOffset, "commitLogOffset": h.physical, "commitOrRollback": how,
 		"fromTransactionCheck": false, "msgId": h.id, "transactionId": h.id,
 	}
-	for k, v := range more {
-		e[k] = v
-	}
+	maps.Copy(e, more)
 	return e
 }
 

@@ -61,7 +61,7 @@ func TestEveryChangeAndEverySecretIsAudited(t *testing.T) {
 			dialAs(t, g.says[port], keys).call(req)
 			testrun.Eventually(t, name+" has an entry", func() bool {
 				var page audit.Page
-				resp := asRoot(protocol.ReadAuditLog, audit.Query{Filter: audit.Filter{User: name}, Limit: 1})
+				resp := asRoot(protocol.ReadAuditLog, audit.Query{User: name, Limit: 1})
 				return json.Unmarshal(resp.Body, &page) == nil && len(page.Entries) == 1 && !page.Entries[0].Refused
 			})
 		}

@@ -195,7 +195,7 @@ func (r *kindRig) pull(topic string, queue int32) *delivery {
 		Version int64  `header:"subVersion"`
 	}
 	const withSubscription = 4
-	h := pullHeader{QueueHeader: protocol.QueueHeader{Topic: topic, QueueID: queue}, Group: "G", Max: 1, Flags: withSubscription, Filter: kindFilter}
+	h := pullHeader{Topic: topic, QueueID: queue, Group: "G", Max: 1, Flags: withSubscription, Filter: kindFilter}
 	h.Offset = cmp.Or(r.call(protocol.QueryConsumerOffset, h, nil).Fields.Text("offset"), "0")
 	return r.decode(r.call(protocol.PullMessage, h, nil))
 }

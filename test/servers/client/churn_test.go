@@ -8,6 +8,7 @@ package client_test
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"strconv"
 	"strings"
@@ -141,9 +142,7 @@ func testOrderlyGroupWhileBrokersRestart(t *testing.T) {
 		mu.Lock()
 		defer mu.Unlock()
 		copied := map[string]int{}
-		for key, n := range total {
-			copied[key] = n
-		}
+		maps.Copy(copied, total)
 		return copied
 	}
 	testrun.Eventually(t, "all messages", func() bool { return cmp.Equal(want, got()) })

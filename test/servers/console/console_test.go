@@ -677,7 +677,7 @@ func TestIdleGroups(t *testing.T) {
 			"reported":   {Lag: 5, Behind: time.Hour},
 			"stopped":    {Lag: 5, Behind: time.Hour, Stopped: true},
 		},
-		Faults: []groupcause.Cause{{Fault: groupcause.Fault{GroupFault: protocol.GroupFault{Group: "reported", Text: "Its members are stuck."}}}},
+		Faults: []groupcause.Cause{{Group: "reported", Text: "Its members are stuck."}},
 	}
 	if got := s.GroupsThat(s.Idle); !slices.Equal(got, []string{"no-members"}) {
 		t.Errorf("idle groups: %v", got)

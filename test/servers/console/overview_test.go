@@ -90,7 +90,7 @@ func TestStoppedGroups(t *testing.T) {
 }
 
 func node(name string, id int64, table map[string]string) clusteradmin.NodeInfo {
-	return clusteradmin.NodeInfo{Node: admin.Node{Broker: admin.Broker{Name: name, Addr: name}, ID: id}, Table: table}
+	return clusteradmin.NodeInfo{Name: name, Addr: name, ID: id, Table: table}
 }
 
 func TestMastersWithoutReplica(t *testing.T) {

@@ -85,7 +85,7 @@ func (s site) gets(client, subscription, want string) {
 		InvisibleTime: 5000,
 		InitMode:      protocol.PopFromMax,
 		Exp:           tag,
-		MemberFields:  protocol.MemberFields{MemberID: client},
+		MemberID:      client,
 	})})
 	var got []string
 	for rest := resp.Body; len(rest) > 0; {

@@ -150,7 +150,7 @@ func testGroupHasOneProtocol(t *testing.T) {
 		t.Fatal(err)
 	}
 	var fields header.Fields
-	for _, pair := range strings.Fields("topic=orders queueId=0 queueOffset=0 commitOffset=1 maxMsgNums=1 sysFlag=4 subscription=* subVersion=0 " +
+	for pair := range strings.FieldsSeq("topic=orders queueId=0 queueOffset=0 commitOffset=1 maxMsgNums=1 sysFlag=4 subscription=* subVersion=0 " +
 		"suspendTimeoutMillis=0 invisibleTime=5000 pollTime=0 initMode=0 consumerGroup=" + group) {
 		key, value, _ := strings.Cut(pair, "=")
 		fields.Add(key, value)

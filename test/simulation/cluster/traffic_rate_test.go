@@ -32,7 +32,7 @@ func limitedTraffic(w *world, _ *rand.Rand) {
 	w.receiveGRPC(w.startAtFirst(w.createGroup("limited-grpc", t)), succeed)
 	w.liteTraffic(topic{name: "limited-lite"}, succeed)
 	for _, g := range limitedGroups(w) {
-		change := quota.Change{Subject: quota.Subject{Kind: quota.Group, Name: g.name}, Messages: new(int64(groupRate))}
+		change := quota.Change{Kind: quota.Group, Name: g.name, Messages: new(int64(groupRate))}
 		w.eventually("set the rate of "+g.name, func() error { return errOf(accessadmin.ChangeQuota(w.ctx, w.admin(), everywhere, change)) })
 	}
 }

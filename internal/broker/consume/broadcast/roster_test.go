@@ -19,7 +19,7 @@ type script struct {
 
 func newScript() *script {
 	return &script{
-		roster:    roster{group: "g", byClient: map[string]*member{}},
+		group: "g", byClient: map[string]*member{},
 		now:       1000,
 		connected: map[string]bool{},
 		firsts:    map[string]int64{},

@@ -100,7 +100,7 @@ func (f *fixture) listed() (n int) {
 
 func request(id, instance string, protocols ...string) *protocol.JoinGroupBody {
 	req := &protocol.JoinGroupBody{
-		GroupMember:     protocol.GroupMember{Group: "g", ID: id, Instance: instance},
+		Group: "g", ID: id, Instance: instance,
 		SessionMillis:   int32(session.Milliseconds()),
 		RebalanceMillis: int32(rebalance.Milliseconds()),
 		ProtocolType:    "consumer",

@@ -110,7 +110,7 @@ func (s *Service) refreshLocked(c *catalog, f *family, group string, timesUntil 
 			for n := range eachBit(candidates) {
 				end := slots[n].end
 				next := end - int64(waiting[n])
-				l := Lag{Progress: Progress{Next: next, Delivered: next, End: end}, TimesMissing: true}
+				l := Lag{Next: next, Delivered: next, End: end, TimesMissing: true}
 				if timed || waiting[n] == 0 || stale&(1<<n) != 0 {
 					l, waiting[n] = s.lagIn(group, slots[n].queue, timed), 0
 					if l.End == end && l.Next == l.Delivered && l.Unread() <= math.MaxUint8 {
@@ -150,7 +150,7 @@ func (s *Service) Lag(group, parent string, timesUntil time.Time) (sum Lag) {
 			sum.add(&g.blocks[i].sum)
 		}
 		finished := max(f.end-sum.End, 0) // in the other lite topics
-		sum.add(&Lag{Progress: Progress{Next: finished, Delivered: finished, End: finished}})
+		sum.add(&Lag{Next: finished, Delivered: finished, End: finished})
 	})
 	return sum
 }

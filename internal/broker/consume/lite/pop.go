@@ -45,7 +45,7 @@ func (s *Service) Pop(ctx context.Context, h *protocol.PopLiteHeader) (*protocol
 		result, err := s.d.Pop(ctx, &protocol.PopHeader{
 			ConsumerGroup: who.Group, Topic: queue, MaxMessages: h.MaxMessages, InvisibleTime: h.InvisibleTime,
 			InitMode: protocol.PopFromMin, Order: true, AttemptID: h.AttemptID, ClientAddr: h.ClientAddr, MaxBytes: h.MaxBytes,
-			MemberFields: protocol.MemberFields{MemberID: who.ClientID},
+			MemberID: who.ClientID,
 		})
 		switch {
 		case err == nil && len(result.Messages) > 0:

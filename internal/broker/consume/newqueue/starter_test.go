@@ -117,7 +117,7 @@ func (m *master) subscribe(name string, membership group.Membership, attributes 
 }
 
 func groups(names ...string) Readers {
-	return Readers{TopicReaders: protocol.TopicReaders{Groups: names}}
+	return Readers{Groups: names}
 }
 
 func TestMoreQueues(t *testing.T) {
@@ -252,7 +252,7 @@ func TestReadersAtOtherBrokerGroups(t *testing.T) {
 	t.Parallel()
 	const started = "map[billing:map[0:0 1:0]]"
 	member := func(name string) Readers {
-		return Readers{TopicReaders: protocol.TopicReaders{Members: []protocol.TopicMember{{Group: name, Client: "one"}}}}
+		return Readers{Members: []protocol.TopicMember{{Group: name, Client: "one"}}}
 	}
 	refuse := func(m *master) { m.refusal = &protocol.Error{Code: protocol.SystemBusy} }
 	toAll := func(m *master) { m.PutGroup("billing", "deliver.to=all") }

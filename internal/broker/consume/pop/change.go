@@ -43,7 +43,7 @@ type change struct {
 	holder  string
 }
 
-func atOffset(op operation, offset int64) change { return change{op: op, lease: lease{offset: offset}} }
+func atOffset(op operation, offset int64) change { return change{op: op, offset: offset} }
 
 // encoder writes changes. Offsets and times are differences from those of the change before, so a lease usually takes 5 bytes.
 type encoder struct {
@@ -139,7 +139,7 @@ func decode(b []byte, use func(key, change)) error {
 		d.rest = d.rest[1:]
 		switch c.op {
 		case opSubscription:
-			k, last = key{name: name{group: d.text(), topic: d.text()}}, lease{}
+			k, last = key{group: d.text(), topic: d.text()}, lease{}
 		case opQueue:
 			k.id = int32(d.number(0, math.MaxInt32))
 		case opDrop:

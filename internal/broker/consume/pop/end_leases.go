@@ -43,7 +43,7 @@ func (s *Service) EndLeases(group, topic string, queueID int32) (idle bool, err 
 		}
 	}
 	for _, offset := range running {
-		s.table.do(q, change{op: opLease, lease: lease{offset: offset, popTime: now, visibleAt: now, uncounted: true}})
+		s.table.do(q, change{op: opLease, offset: offset, popTime: now, visibleAt: now, uncounted: true})
 	}
 	return false, nil
 }

@@ -11,7 +11,7 @@ func TestLeaseFromTheFutureLastsItsInvisibleTime(t *testing.T) {
 	table := newTable()
 	q := table.start(key{name: name{"g", "t"}}, 2)
 	for offset := range int64(2) {
-		table.do(q, change{op: opLease, lease: lease{offset: offset, popTime: popTime, visibleAt: popTime + invisible}})
+		table.do(q, change{op: opLease, offset: offset, popTime: popTime, visibleAt: popTime + invisible})
 	}
 	expect := func(at int64, want int) {
 		t.Helper()

@@ -19,7 +19,7 @@ import (
 const maxHolder = 1 << 10
 
 func heldBy(offset int64, client string) change {
-	return change{op: opHolder, lease: lease{offset: offset}, holder: client}
+	return change{op: opHolder, offset: offset, holder: client}
 }
 
 // applyToHolders updates the holders after a change. Each change of a lease removes its holder.

@@ -119,7 +119,7 @@ func (e *expirer) expireWaiting(k key) (done bool, err error) {
 	}
 	now := e.d.Now()
 	for i := range records {
-		e.table.do(q, change{op: opLease, lease: lease{offset: records[i].QueueOffset, popTime: now, visibleAt: now, uncounted: true}})
+		e.table.do(q, change{op: opLease, offset: records[i].QueueOffset, popTime: now, visibleAt: now, uncounted: true})
 	}
 	if res.Next > cursor {
 		e.table.do(q, atOffset(opCursor, res.Next))

@@ -89,7 +89,7 @@ func (p *poll) end(err error) {
 	case err != nil:
 		p.done(nil, err)
 	default:
-		r := &protocol.PopResult{PopResponse: protocol.PopResponse{InvisibleTime: p.invisible}, Throttled: p.pause > 0 || missing > 0 || p.paused}
+		r := &protocol.PopResult{InvisibleTime: p.invisible, Throttled: p.pause > 0 || missing > 0 || p.paused}
 		if p.exceedsMaxBytes(missing) {
 			r.NeedBytes = int32(missing)
 		}

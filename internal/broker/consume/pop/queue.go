@@ -167,7 +167,7 @@ func (t *table) take(q *queue, d *demand, offsets []int64, newCursor int64) {
 		t.setOrder(q, d)
 	}
 	for _, offset := range offsets {
-		t.do(q, change{op: opLease, lease: lease{offset: offset, popTime: d.popTime, visibleAt: d.visibleAt}})
+		t.do(q, change{op: opLease, offset: offset, popTime: d.popTime, visibleAt: d.visibleAt})
 	}
 	if newCursor != q.cursor {
 		t.do(q, atOffset(opCursor, newCursor))

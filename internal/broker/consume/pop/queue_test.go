@@ -53,7 +53,7 @@ func TestWhatAnOrderedPopGetsAgain(t *testing.T) {
 func TestLoweredRetryLimitDoesNotBlockAnOrderedQueue(t *testing.T) {
 	t.Parallel()
 	table, q := leasedQueue(true)
-	table.do(q, change{op: opLease, lease: lease{offset: 0, popTime: 10, visibleAt: 100, uncounted: true}})
+	table.do(q, change{op: opLease, offset: 0, popTime: 10, visibleAt: 100, uncounted: true})
 	retries := int32(16)
 	limit := func(string) int32 { return retries }
 	if dead, _ := table.ended(100, 10, limit); len(dead) != 0 {

@@ -162,7 +162,7 @@ func (s *Service) importRecord(r *message.Record) error {
 func (t *table) adopt(q *queue, offsets []int64, popTime, visibleAt int64) {
 	for _, offset := range offsets {
 		if l, state := q.find(offset, popTime); state == finished || state == replaced && l.popTime < popTime {
-			t.do(q, change{op: opLease, lease: lease{offset: offset, popTime: popTime, visibleAt: visibleAt}})
+			t.do(q, change{op: opLease, offset: offset, popTime: popTime, visibleAt: visibleAt})
 		}
 	}
 }

@@ -23,7 +23,7 @@ type skipping struct {
 // planSkip returns the effect of skipping up to count unfinished messages from an offset on and before end. stored is the first offset that the
 // store has. Messages beyond the cursor are skipped only if no others lie between.
 func (q *queue) planSkip(from, end, count, stored int64) skipping {
-	p := skipping{SkipResult: protocol.SkipResult{Pops: true, First: from, End: from, Before: q.floor()}, cursor: q.cursor}
+	p := skipping{Pops: true, First: from, End: from, Before: q.floor(), cursor: q.cursor}
 	for l := range q.leases.from(from) {
 		if l.offset >= end || p.Skipped == count {
 			break
@@ -156,7 +156,7 @@ func (s *Service) appendDeadLetter(k key, l lease) error {
 		return protocol.Errorf(protocol.InvalidParameter, "the message at offset %d is not stored any more, or is part of a batch record: skip it without a dead letter", l.offset)
 	}
 	l.popTime = cmp.Or(l.popTime, s.d.Now())
-	c := &copying{s: s, pending: new(sync.WaitGroup), expiry: expiry{queue: &queue{key: k}, lease: l, deadLetter: true}}
+	c := &copying{s: s, pending: new(sync.WaitGroup), queue: &queue{key: k}, lease: l, deadLetter: true}
 	if c.message, err = s.copyOf(&r, &c.expiry); err != nil {
 		return err
 	}

@@ -26,7 +26,7 @@ func FuzzOrigin(f *testing.F) {
 			t.Fatalf("%q passes for a copy", sent)
 		}
 		for range 2 {
-			m, err := (&Job{Settings: Settings{PropertyLimit: math.MaxInt}}).Copy(&r)
+			m, err := (&Job{PropertyLimit: math.MaxInt}).Copy(&r)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -128,7 +128,7 @@ func flipInTimerFile(t *testing.T, path string, seed uint64) {
 // The checksum of a unit has only 16 bits. It must still notice each single flipped bit.
 func TestEachFlippedBitOfAUnitIsNoticed(t *testing.T) {
 	t.Parallel()
-	u := timerfile.Unit{Entry: Entry{Slot: 1_700_000_001_000, Due: 1_700_000_001_500, Physical: 4096, Size: 134}, Previous: 52}
+	u := timerfile.Unit{Slot: 1_700_000_001_000, Due: 1_700_000_001_500, Physical: 4096, Size: 134, Previous: 52}
 	encoded := timerfile.AppendUnit(nil, &u, 1_700_000_000_000)
 	for bit := range 8 * len(encoded) {
 		encoded[bit/8] ^= 1 << (bit % 8)

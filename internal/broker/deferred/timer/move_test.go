@@ -26,7 +26,7 @@ func TestMovedMessageOutlivesItsCancellation(t *testing.T) {
 		if _, err := b.store.ReadRecord(nil, b.physical(0), &r); err != nil {
 			t.Fatal(err)
 		}
-		moved, err := (&relocate.Job{Settings: relocate.Settings{PropertyLimit: math.MaxInt}}).Copy(&r)
+		moved, err := (&relocate.Job{PropertyLimit: math.MaxInt}).Copy(&r)
 		if err != nil {
 			t.Fatal(err)
 		}

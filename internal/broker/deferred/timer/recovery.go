@@ -274,7 +274,7 @@ func (r *recovery) startAgain(reason string) error {
 // deliveredSoFar returns the point that says which messages must not be added again to an index that is cleared.
 func (r *recovery) deliveredSoFar() timerfile.Point {
 	saved, earlier := &r.check.Mark.Saved, r.check.Mark.Lost
-	p := timerfile.Point{State: State{ReadTime: saved.ReadTime, Due: saved.Due}, Decided: saved.Decided}
+	p := timerfile.Point{ReadTime: saved.ReadTime, Due: saved.Due, Decided: saved.Decided}
 	if saved.Last >= earlier.Decided {
 		return p
 	}

@@ -96,7 +96,7 @@ func (s *slave) copyDamagedFrom(ctx context.Context, call mirror.Call, offset in
 	part := store.DamagedPart{Offset: d.Offset, Data: d.Data}
 	for _, m := range d.Last {
 		part.Last = append(part.Last, store.LastMessage{
-			QueueName: store.QueueName{Topic: m.Topic, QueueID: m.QueueID}, QueueOffset: m.QueueOffset,
+			Topic: m.Topic, QueueID: m.QueueID, QueueOffset: m.QueueOffset,
 			Entry: store.QueueEntry{PhysicalOffset: m.PhysicalOffset, Size: m.Size, TagsCode: m.TagsCode, Count: m.Count, Base: m.QueueOffset, StoreTimestamp: m.StoreTimestamp},
 		})
 	}

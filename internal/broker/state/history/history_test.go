@@ -419,7 +419,7 @@ func TestPages(t *testing.T) {
 
 func FuzzEntries(f *testing.F) {
 	f.Add(appendEntry(nil, nil, &entry{key: key{"G", "T", 1}, steps: appendStep(nil, step{}, restAt(epoch, 5, 9))}))
-	f.Add(appendEntry(nil, nil, &entry{key: key{group: "G"}}))
+	f.Add(appendEntry(nil, nil, &entry{group: "G"}))
 	f.Fuzz(func(t *testing.T, entries []byte) {
 		h := &History{tracks: map[key]*track{}}
 		_ = h.applyLocked(entries)

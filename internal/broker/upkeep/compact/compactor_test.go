@@ -34,7 +34,7 @@ type oneTopic struct{}
 
 func (oneTopic) Compacted() []string { return []string{testQueue.Topic} }
 func (oneTopic) Get(string) *topic.Config {
-	return &topic.Config{TopicConfig: protocol.TopicConfig{ReadQueueNums: 1}, CleanupPolicy: topic.Compaction}
+	return &topic.Config{ReadQueueNums: 1, CleanupPolicy: topic.Compaction}
 }
 
 func must(t testing.TB, err error) {

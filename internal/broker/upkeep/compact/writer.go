@@ -43,7 +43,7 @@ func (w *writer) reset(at int64) {
 	if t := w.c.compacted(w.name.Topic); t != nil {
 		at = max(at, t.Since+1)
 	}
-	w.q = queue{Queue: compactfile.Queue{Topic: w.name.Topic, ID: w.name.QueueID, CreatedAt: at}, rewrites: w.q.rewrites + 1}
+	w.q = queue{Topic: w.name.Topic, ID: w.name.QueueID, CreatedAt: at, rewrites: w.q.rewrites + 1}
 }
 
 // add appends a record, unless the queue is beyond its offset.

@@ -125,7 +125,7 @@ func TestWhatIsGivenUp(t *testing.T) {
 
 func TestWithinAPieceBytesAreSpreadEvenly(t *testing.T) {
 	t.Parallel()
-	q := &Queue{Parts: Parts{From: 10, Held: 10, Firm: 20, End: 20}, Keep: 10, Pieces: []Piece{{From: 10, To: 20, Bytes: 100}}}
+	q := &Queue{From: 10, Held: 10, Firm: 20, End: 20, Keep: 10, Pieces: []Piece{{From: 10, To: 20, Bytes: 100}}}
 	Plan{q}.FitDisk(Shares{OptionalCap: 35}, true)
 	if q.Keep != 17 || q.Bytes(q.Keep, q.End) != 30 {
 		t.Errorf("%d bytes stay, from offset %d on", q.Bytes(q.Keep, q.End), q.Keep)

@@ -48,7 +48,7 @@ func (s *Service) holdsIn(ctx context.Context, t *topic.Config, now time.Time) *
 		if len(spans) == 0 {
 			continue
 		}
-		h := &hold{LogHold: protocol.LogHold{Group: group, Topic: t.TopicName, Messages: spans.Messages()}, spans: spans}
+		h := &hold{Group: group, Topic: t.TopicName, Messages: spans.Messages(), spans: spans}
 		h.State = s.stateOf(ctx, in, h)
 		in.holds = append(in.holds, h)
 	}

@@ -154,7 +154,7 @@ func (s *Service) wantsOf(in *topicHolds) map[store.QueueName]*Want {
 func (s *Service) wantOf(found map[store.QueueName]*Want, topic string, q store.QueueName) *Want {
 	if found[q] == nil {
 		_, end := s.parts.Load().Store.QueueRange(q.Topic, q.QueueID)
-		found[q] = &Want{Queue: q, Topic: topic, Parts: diskshare.Parts{From: end, Held: end, Firm: end, End: end}}
+		found[q] = &Want{Queue: q, Topic: topic, From: end, Held: end, Firm: end, End: end}
 	}
 	return found[q]
 }

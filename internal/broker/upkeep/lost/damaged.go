@@ -66,7 +66,7 @@ func (l *Ledger) takeDamaged() (parts []Part) {
 	defer l.mu.Unlock()
 	for i := range l.damaged {
 		if p := &l.damaged[i]; p.recorded < p.To {
-			parts = append(parts, Part{Removal: store.Removal{Topic: p.Topic, QueueID: p.QueueID, From: p.recorded, To: p.To}})
+			parts = append(parts, Part{Topic: p.Topic, QueueID: p.QueueID, From: p.recorded, To: p.To})
 			p.recorded = p.To
 		}
 	}

@@ -56,7 +56,7 @@ type brokerRow struct {
 
 // Title returns the name of the process.
 func (b brokerRow) Title() string {
-	return (&admin.Node{Broker: admin.Broker{Name: b.Name}, ID: b.ID}).Title()
+	return (&admin.Node{Name: b.Name, ID: b.ID}).Title()
 }
 
 // capacity is how brokers report the size of their disk.
@@ -332,7 +332,7 @@ func ChangeSetting(ctx context.Context, c *api.Call, in *settingChange) (*api.Do
 	if err != nil {
 		return nil, err
 	}
-	return &api.DoneWarned{Done: api.Done{Message: outcomeText(c, in.Key, changes)}, Warned: c.Warn(warnings)}, nil
+	return &api.DoneWarned{Message: outcomeText(c, in.Key, changes), Warned: c.Warn(warnings)}, nil
 }
 
 // outcomeText returns what the brokers have reported about the change of a setting.

@@ -174,7 +174,7 @@ func auditMarks(ctx context.Context, c *api.Call, in *marksQuery, since, until t
 	if in.Group != "" {
 		actions = append(actions, actionGroup)
 	}
-	query := audit.Query{Filter: audit.Filter{Since: since, Until: until}, Limit: maxMarkSources, Actions: actions, Quick: true}
+	query := audit.Query{Since: since, Until: until, Limit: maxMarkSources, Actions: actions, Quick: true}
 	entries, more, err := accessadmin.AuditLog(ctx, c.Admin, c.Target, query)
 	source := markSource{more: more, err: err}
 	for i := range entries {

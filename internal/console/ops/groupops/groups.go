@@ -151,7 +151,7 @@ func CreateGroup(ctx context.Context, c *api.Call, in *groupInput) (*api.DoneWar
 		return nil, err
 	}
 	return &api.DoneWarned{
-		Done:   api.Done{Message: c.Say("Group %s was created.", in.Name), Location: "/groups/" + url.PathEscape(in.Name)},
+		Message: c.Say("Group %s was created.", in.Name), Location: "/groups/" + url.PathEscape(in.Name),
 		Warned: c.Warn(safety.SettingRetryLimit(ctx, c.Admin, c.Target, cfg)),
 	}, nil
 }
@@ -201,9 +201,9 @@ func ChangeGroup(ctx context.Context, c *api.Call, in *groupChange) (*api.DoneWa
 		return nil, err
 	}
 	if len(edit.Updates) == 0 {
-		return &api.DoneWarned{Done: api.Done{Message: c.Say("Nothing to change.")}}, nil
+		return &api.DoneWarned{Message: c.Say("Nothing to change.")}, nil
 	}
-	done := &api.DoneWarned{Done: api.Done{Message: c.Say("Group %s was changed.", in.Group)}}
+	done := &api.DoneWarned{Message: c.Say("Group %s was changed.", in.Group)}
 	if limited != nil {
 		done.Warned = c.Warn(safety.SettingRetryLimit(ctx, c.Admin, c.Target, limited))
 	}
@@ -230,5 +230,5 @@ func DeleteGroup(ctx context.Context, c *api.Call, in *groupRemoval) (*api.DoneW
 	}
 	c.Watcher.Resets.Forget(c.Snap.Cluster, in.Group)
 	text := c.Deleted("Group %s was deleted.", in.Group, !protocol.IsPredefinedGroup(in.Group))
-	return &api.DoneWarned{Done: api.Done{Message: text, Location: "/groups"}, Warned: c.Translate(plan).Costs()}, nil
+	return &api.DoneWarned{Message: text, Location: "/groups", Warned: c.Translate(plan).Costs()}, nil
 }

@@ -97,9 +97,9 @@ func ChangeTopic(ctx context.Context, c *api.Call, in *topicChange) (*api.DoneWa
 		return nil, err
 	}
 	if len(changed) == 0 {
-		return &api.DoneWarned{Done: api.Done{Message: c.Say("Nothing to change.")}}, nil
+		return &api.DoneWarned{Message: c.Say("Nothing to change.")}, nil
 	}
-	return &api.DoneWarned{Done: api.Done{Message: c.Say("Changed %s.", strings.Join(changed, ", "))}, Warned: c.Warn(plan.Warnings)}, nil
+	return &api.DoneWarned{Message: c.Say("Changed %s.", strings.Join(changed, ", ")), Warned: c.Warn(plan.Warnings)}, nil
 }
 
 // differences names what a planned edit changes, and notes the old values for the audit log.
@@ -154,7 +154,7 @@ func DeleteTopic(ctx context.Context, c *api.Call, in *topicRemoval) (*api.DoneW
 	if silent := slices.DeleteFunc(servers, func(addr string) bool { return !c.Admin.Silent(addr) }); len(silent) > 0 {
 		text += " " + c.Say("These name servers do not respond, and may list it until they are restarted: %s.", strings.Join(silent, ", "))
 	}
-	return &api.DoneWarned{Done: api.Done{Message: text, Location: "/topics"}, Warned: costs}, nil
+	return &api.DoneWarned{Message: text, Location: "/topics", Warned: costs}, nil
 }
 
 // RemoveTopic deletes a topic of any kind, and returns what that has cost.
