@@ -45,6 +45,8 @@ func (o *model) moveLocked(earlier, later *message) *rule {
 		return ruleOtherQueues
 	case o.drains.overlap(from, to):
 		return ruleDrained
+	case later.topic.unordered && o.faults.overlap(from, to):
+		return ruleUnordered
 	}
 	return nil
 }

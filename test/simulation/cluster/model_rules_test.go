@@ -103,6 +103,8 @@ var (
 		"A change of the queues that is no growth moves keys.")
 	ruleDrained = newRule("drain",
 		"Draining or removing a broker group moves keys.")
+	ruleUnordered = newRule("topic is not ordered",
+		"Keys move while a broker group has no master.")
 )
 
 func TestRulesAreInTheManual(t *testing.T) {

@@ -60,6 +60,7 @@ type topic struct {
 
 	grows      bool              // its queues change only by growths, which keep the order
 	grown      bool              // a growth is done, so the late consumers start
+	unordered  bool              // it gets sharding keys, but is not declared as ordered
 	kafka      bool              // Kafka's clients use it, so it cannot lose queues
 	partitions []numbering.Queue // as far as Kafka's clients have used them
 }

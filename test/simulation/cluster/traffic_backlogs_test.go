@@ -33,6 +33,8 @@ var _ = register(
 	},
 	feature{
 		name: "backlogs-small-disk", share: 0.08,
+		// With two replicas, one server has twice the data, and its replicas would stay out of sync.
+		fits:     func(s shape) bool { return s.replicas != 2 },
 		only:     []string{"kill", "restart", "power-loss", "crash-point", "cut", "elect", "lost-disk"},
 		settings: map[string]string{"cleanResourceInterval": "1000"},
 		start: func(w *world, rng *rand.Rand) {

@@ -45,7 +45,7 @@ func kafkaTraffic(w *world, rng *rand.Rand) {
 	w.consumeKafka(w.createGroup("kafka-members", from), 2, pick(rng, []kgo.GroupBalancer{kgo.RangeBalancer(), kgo.CooperativeStickyBalancer()}))
 	w.pull(w.createGroup("kafka-pullers", from, orderly), failSome(20))
 
-	to := w.createTopic(topic{name: "to-kafka", kafka: true})
+	to := w.createTopic(topic{name: "to-kafka", kafka: true, unordered: true})
 	w.produceTo(to, 2*pace, func(ctx context.Context, p *client.Producer, rng *rand.Rand) error {
 		if !w.servesKafka() { // An operation that waits for the consumers could come before the end of the upgrade.
 			return nil
