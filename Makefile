@@ -189,10 +189,11 @@ kafka: build bin/kafka-tools ## test with librdkafka, and Kafka's Java client an
 kafka-long: build bin/kafka-pipelines ## run Kafka Streams, and the manual's recipes with ClickHouse and Debezium; also needs PostgreSQL and curl
 	cd test/interop && E2E_BINARY=$(CURDIR)/bin/goddard KAFKA_PIPELINES=$(CURDIR)/bin/kafka-pipelines $(GO) test -count=1 -timeout 30m -v ./kafka
 
+# The folder can have its own .python-version.
 bin/kafka-%: test/interop/kafka/%/pom.xml test/interop/kafka/%/requirements.txt
 	rm -rf $@ $@.new
 	mvn --quiet --batch-mode --file $< dependency:copy-dependencies -DoutputDirectory=$(CURDIR)/$@.new/jars
-	python3 -m venv $@.new/venv
+	cd $(<D) && python3 -m venv $(CURDIR)/$@.new/venv
 	$@.new/venv/bin/pip install --quiet --disable-pip-version-check --requirement $(word 2,$^)
 	mv $@.new $@
 
