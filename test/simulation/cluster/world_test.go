@@ -312,8 +312,10 @@ func (w *world) heeding(text string, command func() error) func() error {
 	}
 }
 
-// doEverywhere is do for a command that leaves out brokers that do not run, and says so.
-func (w *world) doEverywhere(what string, command func() error) { w.do(what, w.heeding("", command)) }
+// doEverywhere is do for a command that leaves out brokers that do not run, and says so. Other notices name no broker.
+func (w *world) doEverywhere(what string, command func() error) {
+	w.do(what, w.heeding("broker", command))
+}
 
 func passed(deadline time.Time) bool { return !deadline.IsZero() && !time.Now().Before(deadline) }
 
