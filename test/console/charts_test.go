@@ -221,7 +221,8 @@ func TestMarkOfFailover(t *testing.T) {
 		})
 		others[addr] = cmd
 	}
-	s := startServer(t, nil, "--nameserver-listen", join[0], "--join", strings.Join(join, ","))
+	// A server whose settings differ from those of the masters would get no master role.
+	s := startServer(t, nil, "--nameserver-listen", join[0], "--join", strings.Join(join, ","), "--set", "transactionCheckInterval=30000")
 	b := openBrowser(t, s)
 	b.login()
 	b.open("/servers")
