@@ -16,12 +16,13 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// A slow broker executes a decided change of a setting after the next change of that setting.
+// A slow broker executes a decided change of a setting after the next change of that setting, or after its unset.
 func TestLateRequestKeepsTheNewerSetting(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		c := newCluster(t, 2, setup{groups: 1})
 		c.startAll()
 		master := c.master()
+		original := master.setting("dedupMaxIds")
 		client := remoting.NewClient(nil, testport.Dialer(t), remoting.DefaultConfig())
 		defer func() { _ = client.Close() }()
 		set := func(scope protocol.Scope, value string) (decided protocol.Scope) {
@@ -48,6 +49,12 @@ func TestLateRequestKeepsTheNewerSetting(t *testing.T) {
 		set(older, "100000")
 		if got := master.setting("dedupMaxIds"); got != "200000" {
 			t.Errorf("the setting is %s, want the newer value 200000", got)
+		}
+
+		master.awaitOutput(true, "", "config", "unset", "dedupMaxIds")
+		set(older, "100000")
+		if got := master.setting("dedupMaxIds"); got != original {
+			t.Errorf("after an unset, the setting is %s, want %s", got, original)
 		}
 	})
 }

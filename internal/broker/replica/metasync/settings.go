@@ -116,12 +116,14 @@ func (s *Settings) desired() map[string]metadata.Setting {
 	return values
 }
 
-// WithoutReplaced returns the properties of a decided change, except those whose shared value is another one by now.
+// WithoutReplaced returns the properties of a decided change, except those that were changed again or unset since.
 func (s *Settings) WithoutReplaced(properties []config.Property) []config.Property {
 	desired := s.desired()
 	return slices.DeleteFunc(slices.Clone(properties), func(p config.Property) bool {
-		shared, found := desired[p.Key]
-		return found && shared.Value != strings.TrimSpace(p.Value)
+		if shared, found := desired[p.Key]; found {
+			return shared.Value != strings.TrimSpace(p.Value)
+		}
+		return s.isUnset(p.Key)
 	})
 }
 

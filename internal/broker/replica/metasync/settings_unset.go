@@ -72,6 +72,13 @@ func (s *Settings) DefineUnset(ctx context.Context, keys []string, ownGroup bool
 	return Decision{s.d.Store.Position(), groups}, err
 }
 
+// isUnset reports whether the metadata has an unset of a setting, for the cluster or for this broker group.
+func (s *Settings) isUnset(key string) bool {
+	_, ofCluster := s.d.Store.Get(metadata.Settings, unsetPrefix+key)
+	_, ofGroup := s.d.Store.Get(metadata.Settings, unsetPrefix+s.d.Group+"/"+key)
+	return ofCluster || ofGroup
+}
+
 // dropOps returns the changes that remove the value of GROUP/KEY, or all values of KEY.
 func (s *Settings) dropOps(name string) (ops []metadata.Op) {
 	for _, e := range s.d.Store.List(metadata.Settings) {
