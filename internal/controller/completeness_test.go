@@ -17,6 +17,7 @@ func newComparing(t *testing.T, groups int, short ...int64) *judging {
 		beat.LogEnd = 1000
 		beat.Holdings = protocol.Holdings{Reported: true, Surveyed: true, TierReads: 2}
 	}
+	j.beats[1].IsMaster, j.beats[1].Epoch = true, j.g.Epoch
 	for _, id := range short {
 		j.beats[id].Holdings.LogBegin = 500
 		j.beats[id].Holdings.NeededFrom = 500

@@ -166,3 +166,23 @@ func TestLastCopyEndsWhenTheMessagesExpire(t *testing.T) {
 		t.Errorf("the broker still keeps the messages from %d on", *from)
 	}
 }
+
+func TestNoCopyIsReleasedBeforeTheMasterHasTakenOver(t *testing.T) {
+	t.Parallel()
+	j := newComparing(t, 1)
+	servers := []string{j.g.Replica(1).Server, j.g.Replica(2).Server, j.g.Replica(3).Server}
+	j.state.Placement = &Placement{Groups: []PlacedGroup{{Name: j.g.Name, Hosts: servers, Target: servers[:2]}}}
+	j.note(time.Second)
+	j.note(5 * time.Second)
+	releases := func() bool {
+		e, _ := j.live.NextMove(j.now, &j.state, func(string) bool { return true })
+		return e.Release != nil
+	}
+	if !releases() {
+		t.Error("the surplus replica stays although the master leads")
+	}
+	j.g.Epoch, j.g.Master = j.g.Epoch+1, 2
+	if releases() {
+		t.Error("a replica is released although the new master was not heard since its election")
+	}
+}

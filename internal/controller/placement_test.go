@@ -112,6 +112,7 @@ func (s *site) runBrokers(placed *PlacedGroup) {
 		master := slices.MinFunc(running, func(a, b *Replica) int { return s.live.preference(g, a) - s.live.preference(g, b) })
 		g.Epoch, g.Master = g.Epoch+1, master.ID
 		g.setInSync(idsOf(running))
+		s.live.Heard(s.now, placed.Name, master.ID, Heartbeat{Registration: master.Registration, Epoch: g.Epoch, IsMaster: true})
 	}
 }
 
