@@ -35,6 +35,8 @@ func TestCheckStore(t *testing.T) {
 		{"no static topic", files{"config/topicQueueMapping.json": `{"topicQueueMappingInfoMap":{}}`}, ""},
 		{"static topic", files{"config/topicQueueMapping.json": `{"topicQueueMappingInfoMap":{"t":{}}}`}, "loss static-topics"},
 		{"attribute", files{"config/subscriptionGroup.json": `{"subscriptionGroupTable":{"g":{"attributes":{"new":"1"}}}}`}, "warning attributes"},
+		{"killed soon after its first start", files{"formatVersion": "10", "config/topics.json": `{"topicConfigTable":{"t":{"attributes":{"new":"1"}}}}`}, ""},
+		{"grown topic", files{"config/topics.json": `{"topicConfigTable":{"t":{"attributes":{"queue.growth":"x"}}}}`}, ""},
 		{"damaged table", files{"config/topics.json": "{"}, ""},
 	} {
 		root := t.TempDir()

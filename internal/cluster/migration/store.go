@@ -19,7 +19,7 @@ import (
 // findings are warnings.
 func CheckStore(fsys vfs.FS, root string) (found Findings) {
 	d := directory{fsys, root}
-	moved := d.has("retention.json") // every release writes it, and RocketMQ does not
+	moved := d.has("retention.json") || d.has("formatVersion") // Only Goddard writes these files.
 	for _, r := range rules {
 		if r.stored == nil {
 			continue

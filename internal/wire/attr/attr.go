@@ -85,6 +85,7 @@ func (t Table) Ineffective(values map[string]string) (reasons []string) {
 		needed, want, exact := strings.Cut(kind.needs, "=")
 		var why string
 		switch {
+		case key == protocol.AttrGrowth: // It is in no table, because only brokers write it.
 		case !known:
 			why = "Goddard does not know it"
 		case kind.Check(values[key]) != nil:
