@@ -34,7 +34,8 @@ func keyedTraffic(w *world, _ *rand.Rand) {
 			// Only the next seconds count, because operations wait for the group while the producer continues.
 			ok = ok && time.Since(m.sent) > 5*time.Second
 			w.model.each(func(other *message) {
-				if other.topic == t && other.key != failing && other.owed() && other.sent.Sub(m.sent) < 5*time.Second && !w.model.expiredLocked(other) {
+				if other.topic == t && other.key != failing && other.owed() && other.sent.Sub(m.sent) < 5*time.Second && !w.model.expiredLocked(other) &&
+					other.queue == m.queue { // After a growth, a new queue waits for its parent.
 					ok = ok && g.receipts[other] != nil
 				}
 			})
