@@ -6,6 +6,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"path/filepath"
@@ -38,7 +39,8 @@ var _ = register(
 		only:     []string{"kill", "restart", "power-loss", "crash-point", "cut", "elect", "lost-disk"},
 		settings: map[string]string{"cleanResourceInterval": "1000"},
 		start: func(w *world, rng *rand.Rand) {
-			w.diskBytes = int64(w.shape.groups) << 21
+			brokers := w.shape.groups * cmp.Or(w.shape.replicas, w.shape.servers) / w.shape.servers // of each server
+			w.diskBytes = int64(brokers) << 21
 			for _, s := range w.servers() {
 				s.Disk.SetCapacity(w.diskBytes)
 			}
