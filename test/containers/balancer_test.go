@@ -18,6 +18,7 @@ func buildBalancer(t *testing.T, compose string) {
 		chmod 755 .
 		cp --parents --dereference $(ldd "$program" | grep -o '/[^ ]*') .
 		cp "$program" haproxy
-		tar -c . | podman import --change 'USER 99:99' --change 'STOPSIGNAL SIGUSR1' \
+		libraries=$(ldd "$program" | grep -o '/[^ ]*' | xargs dirname | sort -u | paste -sd:)
+		tar -c . | podman import --change 'USER 99:99' --change 'STOPSIGNAL SIGUSR1' --change "ENV LD_LIBRARY_PATH=$libraries" \
 			--change 'CMD ["/haproxy", "-W", "-db", "-f", "/usr/local/etc/haproxy/haproxy.cfg"]' - docker.io/library/`+name)
 }
