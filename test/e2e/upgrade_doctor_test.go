@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -55,7 +56,8 @@ func TestDoctorBesideTheLastRelease(t *testing.T) {
 
 	s.args = s.args[:flags]
 	s.restartAs(goddard(t))
-	if out := mustRun(t, "", doctor...); strings.Contains(out, "\nupgrade ") {
-		t.Errorf("doctor names steps after the upgrade: %s", out)
-	}
+	// The server records its start just after it has become ready.
+	testrun.Eventually(t, "doctor names no steps after the upgrade", func() bool {
+		return !strings.Contains(mustRun(t, "", doctor...), "\nupgrade ")
+	})
 }
