@@ -122,6 +122,24 @@ func TestBroadcastHostReturnsAndExpires(t *testing.T) {
 	})
 }
 
+func TestBroadcastHostReturnsToATopicThatWasCreatedAgain(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		p := start(t).popper(deliverToAll)
+		p.begins("a@1")
+		p.success(protocol.DeleteTopicInBroker, ext{"topic": p.topicName})
+		p.topic(func(c *protocol.TopicConfig) { c.TopicName = p.topicName })
+		p.begins("b@1") // The first reader of a topic would get its backlog.
+		p.sends("missed")
+		time.Sleep(time.Second)
+		// The first client is still present, so the second one is a new member, which skips the backlog.
+		second := p.as("a@2")
+		second.options["memberSince"] = time.Now().UnixMilli()
+		second.gets("")
+		time.Sleep(time.Minute)
+		p.as("a@3").gets("missed")
+	})
+}
+
 func TestBroadcastDepartedMemberHoldsNothingBack(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		clock := newClock()

@@ -122,6 +122,10 @@ func (s *Service) inherit(g *group.Config, client, topic string) string {
 		if m == own || m.host != own.host || !s.hasOffsets(m, topic) {
 			continue
 		}
+		// After a deletion of the topic, a member has no offsets. Those of a member that began later would skip messages.
+		if earlier, known := own.Topics[topic]; known && earlier.Since < m.Topics[topic].Since {
+			continue
+		}
 		observe(m)
 		departed := !m.present(now) && m.mayPrecede(client, own.Since)
 		leftOver := now-m.adoptedAt < s.memberExpiry(g).Milliseconds() && m.readsUntil[topic] == 0
