@@ -386,5 +386,9 @@ func CreateTopic(ctx context.Context, c *api.Call, in *topicInput) (*api.DoneWar
 	if err != nil {
 		return nil, err
 	}
-	return &api.DoneWarned{Message: c.Say("Topic %s was created.", in.Name), Location: "/topics/" + url.PathEscape(in.Name), Warned: c.Warn(warnings)}, nil
+	return &api.DoneWarned{
+		Message:  c.Say("Topic %s was created.", in.Name),
+		Location: "/topics/" + url.PathEscape(in.Name),
+		Warned:   c.Warn(warnings),
+	}, nil
 }
