@@ -117,6 +117,9 @@ func (l *listing) take(until int64) {
 			continue
 		}
 		p := pendingOf(&t, &r)
+		if !l.scheduler.cfg.TopicExists(p.Topic, e.Physical) { // Its delivery drops it.
+			continue
+		}
 		l.found = append(l.found, p)
 		if l.text += len(p.Topic) + len(p.UniqueID) + len(p.Keys); l.text > protocol.MaxListText {
 			l.most = len(l.found)

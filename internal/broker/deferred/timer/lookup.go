@@ -23,7 +23,7 @@ func (s *Scheduler) Lookup(ctx context.Context, h protocol.RecallHandle) (found 
 	if !s.waitAdded(ctx, last.queueOffset+1) {
 		return nil, false
 	}
-	if s.isCancelled(last.id()) {
+	if s.isCancelled(last.id()) || !s.cfg.TopicExists(h.Topic, last.physical) {
 		return nil, true
 	}
 	if !s.waits(last) {

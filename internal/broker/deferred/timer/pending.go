@@ -70,7 +70,7 @@ func (s *Scheduler) waitRolledLocked(ctx context.Context) {
 
 // Counts returns the number of messages that are not delivered yet, by the hash of their topic (message.HashString): the messages in
 // the index minus the cancellations. The number is too low while the index has a cancellation without its message, which a Java broker
-// or an older version may have left. List is exact.
+// or an older version may have left. It includes the messages of a deleted topic of that name until they are due. List is exact.
 func (s *Scheduler) Counts() map[int32]int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()

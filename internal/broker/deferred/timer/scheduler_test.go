@@ -413,6 +413,27 @@ func TestDueInAYear(t *testing.T) {
 	})
 }
 
+func TestMessagesOfADeletedTopicAreNotPending(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newBench(t, func(b *bench) {
+			b.cfg.TopicExists = func(_ string, physical int64) bool { return physical > 0 }
+		})
+		defer b.stop()
+		ofDeletedTopic := b.send("old", b.now().Add(time.Minute))
+		ofNewTopic := b.send("new", b.now().Add(2*time.Minute))
+		list, more, err := b.scheduler.List(t.Context(), "", 0, 0, 1)
+		if err != nil || more || len(list) != 1 || list[0].UniqueID != ofNewTopic.ID {
+			t.Errorf("the list is %+v (more: %v, error: %v), want only the message of the new topic", list, more, err)
+		}
+		for h, want := range map[protocol.RecallHandle]int{ofDeletedTopic: 0, ofNewTopic: 1} {
+			if found, ok := b.scheduler.Lookup(t.Context(), h); !ok || len(found) != want {
+				t.Errorf("%s: found %+v (known: %v), want %d", h.ID, found, ok, want)
+			}
+		}
+	})
+}
+
 // A list contains the messages that were rolled at their due time, also those that a Java broker rolled.
 func TestListOfRolledMessages(t *testing.T) {
 	t.Parallel()

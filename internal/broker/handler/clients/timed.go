@@ -83,9 +83,7 @@ func (h *TimerHandler) List(x *remoting.Exchange) (*remoting.Command, error) {
 	}
 	body := protocol.TimerList{Topics: map[string]int64{}, Timers: make([]protocol.PendingTimer, len(found)), More: more}
 	for _, p := range found {
-		if h.Topics.Get(p.Topic) != nil {
-			body.Topics[p.Topic]++
-		}
+		body.Topics[p.Topic]++
 	}
 	for topic, n := range brokermetrics.PendingTimers(h.Timers, h.Topics) {
 		body.Topics[topic] = max(body.Topics[topic], n) // the list is exact, and a count may be too low
