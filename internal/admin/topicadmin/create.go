@@ -19,7 +19,7 @@ import (
 // ExistsError is returned if a topic or consumer group is not created because it exists.
 type ExistsError struct {
 	What, Name  string   // "topic" or "group", and its name
-	At, Missing []string // brokers of the target that have it, and the others
+	At, Missing []string // brokers of the target that have it, and the others that should
 }
 
 // Error names the brokers that have it.
@@ -52,7 +52,7 @@ func CreateTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protoc
 		slices.Sort(absent)
 		return nil, &ExistsError{What: "topic", Name: cfg.TopicName, At: absent}
 	}
-	if (setsWindow(cfg.Attributes) || IsOrdered(cfg)) && t.Broker == "" {
+	if belongsOnOneGroup(cfg) && t.Broker == "" {
 		if t, err = oneGroup(ctx, a, t, cfg, there); err != nil {
 			return nil, err
 		}
@@ -62,10 +62,22 @@ func CreateTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protoc
 		exists.At = append(exists.At, b.Name)
 	}
 	missing, err := WhereToCreate(ctx, a, t, exists, func() (bool, error) { return isUnusedWith(ctx, a, t, cfg) })
+	if len(exists.Missing) > 0 {
+		configs, _ := TopicConfigs(ctx, a, t, cfg.TopicName) // They only improve the error.
+		if slices.ContainsFunc(slices.Collect(maps.Values(configs)), belongsOnOneGroup) {
+			exists.Missing = nil
+		}
+	}
 	if err != nil {
 		return nil, err
 	}
 	return setTopicAtAll(ctx, a, missing, cfg, true)
+}
+
+// belongsOnOneGroup reports whether a topic would lose a guarantee on further broker groups. Its attributes may be changes.
+func belongsOnOneGroup(cfg *protocol.TopicConfig) bool {
+	window, _ := protocol.ParseDedupWindow(cfg.Attributes[protocol.AttrDedupWindow]) // A stored one is valid.
+	return window > 0 || setsWindow(cfg.Attributes) || IsOrdered(cfg)
 }
 
 // isUnusedWith reports whether a topic never had a message, and has the settings that cfg would create.

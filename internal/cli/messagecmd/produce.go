@@ -215,6 +215,8 @@ func (f *produceFlags) template(topic string) (client.Message, *client.Queue, er
 		return m, nil, errors.New("with --tombstone, the messages are the keys: leave out --keys and --key-separator")
 	case f.shardByKey && (f.queue != "" || f.shardingKey != ""):
 		return m, nil, errors.New("--shard-by-key cannot be used together with --queue or --sharding-key")
+	case f.shardByKey && len(f.keys) == 0 && f.keySeparator == "" && !f.tombstone:
+		return m, nil, errors.New("--shard-by-key needs keys: add --keys or --key-separator")
 	case f.queue == "":
 		return m, nil, nil
 	}

@@ -34,6 +34,34 @@ func TestKeysInSeveralQueuesGetAHint(t *testing.T) {
 	}
 }
 
+func TestShardingByKeyNeedsKeys(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, testcluster.Config{})
+	if got := run(t, c, "", "produce", "orders", "--shard-by-key", "a"); got.code != exitUsage || !strings.Contains(got.err, "add --keys") {
+		t.Errorf("exit code %d, said %q", got.code, got.err)
+	}
+}
+
+func TestNoHintSpreadsATopicThatBelongsOnOneGroup(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, testcluster.Config{Brokers: 2})
+	for topic, flags := range map[string]string{
+		"ordered": "--order",
+		"fifo":    "--attribute message.type=FIFO",
+		"unique":  "--dedup-window 1m",
+		"plain":   "--broker broker-a --queues 2",
+	} {
+		must(t, c, "", strings.Fields("topic create "+topic+" "+flags)...)
+		awaitTopic(t, c, topic)
+		for _, again := range []string{"", "--if-not-exists"} {
+			got := run(t, c, "", strings.Fields("topic create "+topic+" "+again)...)
+			if hinted := strings.Contains(got.err, "topic expand"); hinted != (topic == "plain") {
+				t.Errorf("%s %s: said %q", topic, again, got.err)
+			}
+		}
+	}
+}
+
 func TestDeadLettersWithoutAReasonGetAHint(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
