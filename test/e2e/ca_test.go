@@ -36,7 +36,8 @@ func TestCommandsOfTheCA(t *testing.T) {
 	// Neither command falls back to plain text, where anybody could answer.
 	p.want(false, "cannot verify", "goddard cluster ca -n mq1,mq2,mq3")
 	p.want(false, "another --cluster-key-file", "GODDARD_CLUSTER_KEY_FILE=other.key goddard cluster ca -n mq1,mq2,mq3")
-	p.want(false, "--cluster-key-file: give the command the key", "goddard context login other -n mq1,mq2,mq3 --cluster-key-file other.key")
+	p.want(false, "other.key is their key", "goddard context login other -n mq1,mq2,mq3 --cluster-key-file other.key")
+	p.want(false, "those of name servers", "goddard context login other -n mq1:8080 --cluster-key-file cluster.key")
 	p.want(false, "--user", "goddard context login prod --user shop")
 	p.want(true, "", "goddard cluster ca | cmp - ca.pem")
 

@@ -4,6 +4,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,7 +64,8 @@ func (f *ClusterFlags) Open() (*admin.Conn, func(), error) {
 // Explain adds the remedy to errors that a user can fix.
 func (c *Connection) Explain(err error) error {
 	if clusterkey.IsMismatch(err) {
-		return fmt.Errorf("%w: give the command the key of the servers, in GODDARD_CLUSTER_KEY_FILE or with 'goddard context login'", err)
+		return fmt.Errorf("%w: check that the addresses are those of name servers (port 9876 by default), and that %s is their key",
+			err, cmp.Or(c.keyFileVariable(), c.KeyFile))
 	}
 	if remedy := c.addressRemedy(err); remedy != "" {
 		return fmt.Errorf("%w: %s", err, remedy)
@@ -99,7 +101,7 @@ func (c *Connection) Explain(err error) error {
 		return err
 	case c.Credentials.AccessKey == "" && errors.Is(err, protocol.ErrUnsigned):
 		return fmt.Errorf("%w The brokers have access control, and the request was not signed: "+
-			"set %s and %s, or see 'goddard context --help'", err, AccessKeyVariable, SecretKeyVariable)
+			"set %s and %s, or use a context, which -n turns off (see 'goddard context --help')", err, AccessKeyVariable, SecretKeyVariable)
 	case errors.Is(err, signing.ErrIncomplete):
 		return fmt.Errorf("%w: set both %s and %s, or both keys in the context", signing.ErrIncomplete,
 			AccessKeyVariable, SecretKeyVariable)

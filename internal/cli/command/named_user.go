@@ -22,7 +22,7 @@ import (
 
 // chooseKeyFile returns the file with the cluster key that the command uses, or "" for none. It may send requests.
 func (c *Connection) chooseKeyFile(timeout time.Duration) (string, error) {
-	if file := c.variables.get(config.EnvName("cluster-key-file")); file != "" {
+	if file := c.keyFileVariable(); file != "" {
 		return file, nil
 	}
 	if c.KeyFile == "" || !c.otherUser {
@@ -44,4 +44,9 @@ func (c *Connection) chooseKeyFile(timeout time.Duration) (string, error) {
 			"cannot be read: to use the key, unset %s (%v)", name, AccessKeyVariable, err))
 	}
 	return "", nil
+}
+
+// keyFileVariable returns the file with the cluster key that the environment names, or "".
+func (c *Connection) keyFileVariable() string {
+	return c.variables.get(config.EnvName("cluster-key-file"))
 }
