@@ -228,7 +228,7 @@ func (g *Gate) raiseLocked(version int) error {
 	if err := g.writeLocked(max(version, g.Directory()), version); err != nil {
 		return err
 	}
-	g.o.Logger.Info("the format of the data directory has risen; older brokers cannot join this group any more", "format", version)
+	g.o.Logger.Info("a data format is now in use, which all brokers of this group must understand", "format", version)
 	return nil
 }
 

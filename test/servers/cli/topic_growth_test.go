@@ -97,7 +97,7 @@ func TestChangesThatMoveKeysAreRefused(t *testing.T) {
 			{0, "topic delete wide -b broker-a", exitOK, "deleted at broker-a"},
 			{0, "produce orders created paid --queue broker-a:1", exitOK, ""},
 			{0, "consume orders --group tracking --from beginning --max 1", exitOK, ""},
-			{time.Minute, "topic expand orders -q 3", exitFailed, "3 is no larger multiple of its 2 queues, such as 4"},
+			{time.Minute, "topic expand orders -q 3", exitFailed, "its 2 queues can only be multiplied, for example to 4"},
 			{0, "topic expand orders -q 3 --dry-run", exitFailed, "stop the producers"},
 			{0, "topic expand orders -b broker-b", exitFailed, reorders},
 			{0, "topic update orders -q 3", exitFailed, reorders},
@@ -124,7 +124,7 @@ func TestDefinitionsOfOrderedTopics(t *testing.T) {
 		}
 		apply("2", exitOK, "orders")
 		wantInVirtualTime(t, c, "", "produce orders created", exitOK, "")
-		apply("3", exitFailed, "no larger multiple")
+		apply("3", exitFailed, "can only be multiplied")
 		apply("4", exitOK, "keeps its order")
 		apply("4", exitOK, "")
 		wantInVirtualTime(t, c, "", "topic describe orders", exitOK, "1 messages in 4 queues")

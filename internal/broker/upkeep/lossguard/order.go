@@ -175,7 +175,7 @@ func (g *Guard) obstacle(before *protocol.TopicConfig, t *protocol.ProposedTopic
 	case kind == topic.Lite || kind == topic.Priority:
 		return protocol.Say("it has the type %s", string(kind))
 	case !protocol.Multiplies(from, t.WriteQueues):
-		return protocol.Say("%s is no larger multiple of its %s queues, such as %s", t.WriteQueues, from, 2*from)
+		return protocol.Say("its %s queues can only be multiplied, for example to %s", from, 2*from)
 	case t.WriteQueues > protocol.MaxGrownQueues:
 		return protocol.Say("it would have more than %s queues", protocol.MaxGrownQueues)
 	case g.d.AllowGrowth() != nil:
