@@ -10,6 +10,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"io/fs"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -37,7 +38,9 @@ func TestCommandsOfTheCA(t *testing.T) {
 	p.want(false, "cannot verify", "goddard cluster ca -n mq1,mq2,mq3")
 	p.want(false, "another --cluster-key-file", "GODDARD_CLUSTER_KEY_FILE=other.key goddard cluster ca -n mq1,mq2,mq3")
 	p.want(false, "other.key is their key", "goddard context login other -n mq1,mq2,mq3 --cluster-key-file other.key")
-	p.want(false, "those of name servers", "goddard context login other -n mq1:8080 --cluster-key-file cluster.key")
+	web := httptest.NewTLSServer(nil) // It stands for the console.
+	defer web.Close()
+	p.want(false, "those of name servers", "goddard context login other --cluster-key-file cluster.key -n "+web.Listener.Addr().String())
 	p.want(false, "--user", "goddard context login prod --user shop")
 	p.want(true, "", "goddard cluster ca | cmp - ca.pem")
 

@@ -34,7 +34,7 @@ func TestPagesOfAnOrderedTopic(t *testing.T) {
 	req.SetBasicAuth("admin", r.console.FirstPassword())
 	req.Header.Set("Accept-Language", "zh-CN")
 	plan := r.text(req)
-	for _, want := range []string{`"refused"`, "还有 1 条未消费的消息", "队列数 3 不是现有 2 个队列", "请改为停止生产者"} {
+	for _, want := range []string{`"refused"`, "还有 1 条未消费的消息", "2 个队列只能成倍增加", "请改为停止生产者"} {
 		if !strings.Contains(plan, want) {
 			t.Errorf("the plan lacks %q: %s", want, plan)
 		}
