@@ -6,7 +6,7 @@
 package testport
 
 import (
-	"net"
+	"syscall"
 	"testing"
 )
 
@@ -16,8 +16,15 @@ func reserve(t testing.TB) string {
 	return Addr(Claim(t))
 }
 
-// isFree reports whether a server can listen on a port.
+// isFree reports whether a server can listen on a port. No process may start meanwhile: it would have a copy of the socket until its
+// exec, which would keep the port in use. Package net cannot be used, because it takes the same lock.
 func isFree(port int) bool {
-	l, err := net.Listen("tcp", Addr(port))
-	return err == nil && l.Close() == nil
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = syscall.Close(fd) }()
+	return syscall.Bind(fd, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}, Port: port}) == nil
 }
