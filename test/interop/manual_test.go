@@ -65,7 +65,7 @@ func checkManual(t *testing.T, code manualCode, nameServer string, program *exec
 
 	run(code.after...)
 	p.expect(t, "refunding", append(refunds, "invalid", "slow")...)
-	p.expect(t, "tracking", append(events, "paid")...)
+	p.expect(t, "tracking", append(events, "delivered", "paid")...)
 }
 
 // manualCode holds the code blocks of the pages.
