@@ -135,7 +135,7 @@ e2e: build ## run the end-to-end tests against bin/goddard
 	E2E_BINARY=$(CURDIR)/bin/goddard $(GO) test -tags testall -count=1 ./test/e2e/...
 
 # The commit of the last release.
-RELEASE_BUILD := 02b3ed4c
+RELEASE_BUILD := 86a3dcf25
 OLD ?= $(CURDIR)/bin/goddard-$(RELEASE_BUILD)
 
 $(CURDIR)/bin/goddard-%:
