@@ -82,7 +82,7 @@ func Open(o Options) (*Gate, error) {
 	g := &Gate{o: o, peers: map[int]*peers{}, mirrors: map[string]olderMirror{}}
 	g.directory.Store(int64(directory))
 	g.stored.Store(int64(version))
-	for _, higher := range []int{Reversible, Full, V10} {
+	for _, higher := range []int{Reversible, Full, V10, V11} {
 		if higher > version {
 			g.peers[higher] = openPeers(&g.o, higher)
 		}

@@ -191,7 +191,8 @@ func TestFormatsOfStateRecords(t *testing.T) {
 		Base:       "topic group mode offsets lock delay timer mark reload",
 		Reversible: "pop tier move journals cutover compacted",
 		Full:       "upgrade subgroup purge agreed deletion ends lite-subscriptions members provenance settings tails rollouts segments",
-		V10:        "unknown pop-unknown",
+		V10:        "coordinatedGroups offsetNotes",
+		V11:        "unknown pop-unknown",
 	} {
 		for kind := range strings.FieldsSeq(kinds) {
 			if got := OfState([]byte(kind + "\n{}")); got != want {
@@ -224,8 +225,8 @@ func TestVersionFile(t *testing.T) {
 	t.Parallel()
 	for content, want := range map[string]string{
 		"3\n": "", "3\r\nmore\n": "", "1": "",
-		"4": "", "5": "", "6": "", "7": "", "8": "", "9": "", "10": "",
-		"11\n":  "has format 11, and this binary understands formats up to 10",
+		"4": "", "5": "", "6": "", "7": "", "8": "", "9": "", "10": "", "11": "",
+		"12\n":  "has format 12, and this binary understands formats up to 11",
 		"three": "instead of a number", "-3": "instead of a number", "": "formatVersion",
 	} {
 		g := newGroup(t)
@@ -233,7 +234,7 @@ func TestVersionFile(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err := Open(g.o)
-		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) || errors.Is(err, ErrNewer) != (content == "11\n") {
+		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) || errors.Is(err, ErrNewer) != (content == "12\n") {
 			t.Errorf("%q: %v, want %q", content, err, want)
 		}
 	}

@@ -24,12 +24,14 @@ const (
 	// Reversible is the format that only Goddard can replicate, but whose store a Java broker can take back. It begins as
 	// soon as a feature needs it. Higher formats wait until the upgrade is finished.
 	Reversible = 4
-	// Full is the format of a directory that Java cannot take back. The previous release understands it.
+	// Full is the format of a directory that Java cannot take back.
 	Full = 9
-	// V10 adds all kinds of state records that OfState does not name.
+	// V10 is the format of version 1.5.
 	V10 = 10
+	// V11 adds all kinds of state records that OfState does not name.
+	V11 = 11
 	// Current is the highest format that this binary understands.
-	Current = V10
+	Current = V11
 )
 
 // previousRelease is the oldest release that can run beside this one. It is the first that understands Full.
@@ -49,7 +51,7 @@ func CheckRelease(reported int) error {
 func Reported(field int) int { return max(field, Base) }
 
 // OfState returns the format that a state record needs. The first line of its content is its kind. A kind that is not named here needs
-// V10, so a new kind cannot be copied into an unmarked directory by mistake.
+// V11, so a new kind cannot be copied into an unmarked directory by mistake.
 func OfState(content []byte) int {
 	kind, _, _ := bytes.Cut(content, []byte{'\n'})
 	switch {
@@ -59,9 +61,13 @@ func OfState(content []byte) int {
 		return Reversible
 	case slices.Contains(fullKinds, string(kind)):
 		return Full
+	case slices.Contains(v10Kinds, string(kind)):
+		return V10
 	}
-	return V10
+	return V11
 }
+
+var v10Kinds = []string{"coordinatedGroups", "offsetNotes"}
 
 var reversibleKinds = []string{"compacted", "cutover", "journals", "move", "pop", "tier"}
 
