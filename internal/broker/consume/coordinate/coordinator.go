@@ -189,7 +189,7 @@ func (c *Coordinator) begin(name string) (*group, error) {
 		return nil, errStopping
 	}
 	g := &group{c: c, name: name, run: rand.Text(), phase: protocol.PhaseJoining, changed: make(chan struct{}, 1)}
-	if old := c.d.Saved.table.get(name); old != nil {
+	if old := c.d.Saved.table.Get(name); old != nil {
 		g.lastSaved = old.Version
 	}
 	c.groups[name] = g
@@ -221,7 +221,7 @@ func (c *Coordinator) with(name string, use func(*group) error) error {
 // errWithoutGroup returns the response to a member whose group is not here. If the group has just been given up, the
 // member must keep its place. The caller holds c.mu.
 func (c *Coordinator) errWithoutGroup(name string) error {
-	if saved := c.d.Saved.table.get(name); saved != nil && len(saved.Members) > 0 {
+	if saved := c.d.Saved.table.Get(name); saved != nil && len(saved.Members) > 0 {
 		return protocol.ErrNotCoordinator.Refuse("the group moves")
 	}
 	return errUnknown

@@ -38,5 +38,5 @@
 // If its generation ends in between, the commit may overwrite a newer one. It still names only messages that the member
 // has processed, so the group may repeat messages, but skips none.
 //
-// Lock order: group.publishing, Rosters.mu, Coordinator.mu, Saved.mu, table.mu.
+// Lock order: group.publishing, Rosters.mu, Coordinator.mu, Saved.mu, the lock of a statemap.Map.
 package coordinate

@@ -8,12 +8,14 @@ import (
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/state/statemap"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Notes holds the texts that clients have committed with their offsets. All methods may be called concurrently.
 type Notes struct {
-	table table[note] // by noteKey
+	table *statemap.Map[note] // by noteKey
+	log   Log
 }
 
 // note is valid only while the group has its offset, which other clients and tools can change too.
@@ -29,30 +31,24 @@ func noteKey(group string, at *protocol.GroupOffset) string {
 
 // OpenNotes reads the notes from their file.
 func OpenNotes(s Storage) *Notes {
-	n := &Notes{table[note]{name: "notes of offsets", kind: "offsetNotes", size: func(n *note) int { return len(n.Text) }}}
-	n.table.open(s)
-	return n
+	size := func(n *note) int { return len(n.Text) }
+	return &Notes{table: openTable(s, "notes of offsets", "offsetNotes", size), log: s.Log}
 }
 
 // Component returns the notes as a part of the broker's state.
 func (n *Notes) Component() state.Component {
-	t := &n.table
-	c := t.component()
-	c.Backup = func(b *state.Backup) {
-		if len(t.all()) > 0 && t.log.Finished() {
-			b.Files[t.fileName()] = t.encode()
-		}
-	}
+	t := n.table
+	c := t.Component()
 	c.RemoveTopic = func(name string) {
 		if !protocol.IsLMQ(name) { // These have no notes, and expire in large numbers.
 			inKey := "@" + name + "@"
-			t.remove(func(key string, _ *note) bool { return strings.Contains(key, inKey) })
+			t.RemoveIf(func(key string, _ *note) bool { return strings.Contains(key, inKey) })
 		}
 	}
 	c.RemoveGroup = func(name string, progress bool) {
 		if progress {
 			prefix := name + "@"
-			t.remove(func(key string, _ *note) bool { return strings.HasPrefix(key, prefix) })
+			t.RemoveIf(func(key string, _ *note) bool { return strings.HasPrefix(key, prefix) })
 		}
 	}
 	return c
@@ -60,12 +56,12 @@ func (n *Notes) Component() state.Component {
 
 // set replaces the notes of committed offsets. Beyond maxNoteBytes, it drops others. It may block.
 func (n *Notes) set(group string, committed []protocol.GroupOffset) {
-	t := &n.table
-	c := change[note]{Set: map[string]*note{}}
+	t := n.table
+	c := statemap.Change[note]{Set: map[string]*note{}}
 	for i := range committed {
 		at := &committed[i]
 		key, now := noteKey(group, at), note{at.Offset, at.Note}
-		switch old := t.get(key); {
+		switch old := t.Get(key); {
 		case now.Text == "" && old != nil:
 			c.Removed = append(c.Removed, key)
 		case now.Text != "" && (old == nil || *old != now):
@@ -75,27 +71,25 @@ func (n *Notes) set(group string, committed []protocol.GroupOffset) {
 	if len(c.Removed) == 0 && len(c.Set) == 0 {
 		return
 	}
-	_ = t.log.Start() // Without records, the notes last as long as this master.
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.recordLocked(c)
-	var dropped change[note]
-	excess := t.bytes - maxNoteBytes
-	for key, other := range t.entries {
+	_ = n.log.Start() // Without records, the notes last as long as this master.
+	t.Change(c)
+	var dropped statemap.Change[note]
+	excess := t.Bytes() - maxNoteBytes
+	for key, other := range t.Each {
 		if excess <= 0 {
 			break
 		}
 		if c.Set[key] == nil {
-			excess -= t.bytesOf(key, other)
+			excess -= t.BytesOf(key, other)
 			dropped.Removed = append(dropped.Removed, key)
 		}
 	}
-	t.recordLocked(dropped)
+	t.Change(dropped)
 }
 
 // get returns the text that was committed with an offset, or "".
 func (n *Notes) get(group string, at *protocol.GroupOffset) string {
-	if found := n.table.get(noteKey(group, at)); found != nil && found.Offset == at.Offset {
+	if found := n.table.Get(noteKey(group, at)); found != nil && found.Offset == at.Offset {
 		return found.Text
 	}
 	return ""

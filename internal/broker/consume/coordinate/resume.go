@@ -39,7 +39,7 @@ func (c *Coordinator) Saved(name string) (*protocol.SavedGroup, error) {
 	if c.Has(name) {
 		return nil, errStillCoordinated(c.d.Broker)
 	}
-	return later(new(protocol.SavedGroup), c.d.Saved.table.get(name)), nil
+	return later(new(protocol.SavedGroup), c.d.Saved.table.Get(name)), nil
 }
 
 // later returns the later of two states. b may be nil.
@@ -68,20 +68,20 @@ func (c *Coordinator) resume(name string) error {
 	if err := c.responsible(name); err != nil {
 		return err
 	}
-	if c.Has(name) || !c.d.Saved.table.log.Finished() {
+	if c.Has(name) || !c.d.Saved.log.Finished() {
 		return nil
 	}
 	saved, err := c.savedElsewhere(name)
 	if err != nil {
 		return err
 	}
-	if later(saved, c.d.Saved.table.get(name)).Version > 0 {
-		_ = c.d.Saved.table.log.Start() // The group also works without records.
+	if later(saved, c.d.Saved.table.Get(name)).Version > 0 {
+		_ = c.d.Saved.log.Start() // The group also works without records.
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	// The own state is read last, because the group may have begun and ended here meanwhile.
-	saved = later(saved, c.d.Saved.table.get(name))
+	saved = later(saved, c.d.Saved.table.Get(name))
 	if c.groups[name] != nil || saved.Version == 0 {
 		return nil
 	}

@@ -126,7 +126,7 @@ func TestSavedGroupExpiresWithoutRequests(t *testing.T) {
 		}
 		f.runFor(savedLife)
 		f.failOver()
-		if left := f.d.Saved.table.all(); len(left) > 0 || f.d.Saved.table.bytes != 0 {
+		if left := f.d.Saved.table.All(); len(left) > 0 || f.d.Saved.table.Bytes() != 0 {
 			t.Errorf("the table still has %v", left)
 		}
 	})
@@ -136,7 +136,7 @@ func TestLatestStateOfAnyMasterCounts(t *testing.T) {
 	run(t, func(t *testing.T, f *fixture) {
 		f.masters = withOtherMaster()
 		j := f.settle(request("", ""))[0]
-		newer := *f.d.Saved.table.get("g")
+		newer := *f.d.Saved.table.Get("g")
 		newer.Version++
 		newer.Generation = 7
 		f.restart()
@@ -184,7 +184,9 @@ func TestFullMasterSavesOnlyTheEndsOfGroups(t *testing.T) {
 	t.Parallel()
 	s := OpenSaved(storageOn(faultfs.NewDisk(), new(testLog)))
 	s.put("g", &protocol.SavedGroup{Version: 1, Members: []protocol.SavedMember{{Joined: request("", "")}}})
-	s.table.bytes += maxSavedBytes
+	large := request("", "")
+	large.Topics = make([]string, maxSavedBytes/nameBytes)
+	s.put("large", &protocol.SavedGroup{Version: 1, Members: []protocol.SavedMember{{Joined: large}}})
 	if s.lacks(&protocol.Roster{Group: "g", SavedVersion: 2, Members: make([]protocol.CoordinatedMember, 1)}) {
 		t.Error("it asks for a state with members")
 	}
@@ -200,8 +202,8 @@ func TestNotesAreLimitedAndCopied(t *testing.T) {
 	for queue := range int32(maxNoteBytes/MaxNote + 10) {
 		at := protocol.GroupOffset{Topic: "t", QueueID: queue, Offset: 7, Note: text}
 		n.set("g", []protocol.GroupOffset{at})
-		if n.get("g", &at) != text || n.table.bytes > maxNoteBytes {
-			t.Fatalf("queue %d: %d bytes", queue, n.table.bytes)
+		if n.get("g", &at) != text || n.table.Bytes() > maxNoteBytes {
+			t.Fatalf("queue %d: %d bytes", queue, n.table.Bytes())
 		}
 		at.Offset++
 		if n.get("g", &at) != "" {
@@ -211,14 +213,14 @@ func TestNotesAreLimitedAndCopied(t *testing.T) {
 	var pages [][]byte
 	for after, more := "", true; more; more = after != "" {
 		var page []byte
-		page, after = n.table.page(after)
+		page, after = n.Component().Page(after)
 		pages = append(pages, page)
 	}
 	slave := OpenNotes(storageOn(faultfs.NewDisk(), new(testLog)))
 	slave.set("other", []protocol.GroupOffset{{Topic: "t", Note: "outdated"}})
-	err := slave.table.restore(pages)
-	if err != nil || len(pages) < 2 || !maps.EqualFunc(slave.table.all(), n.table.all(), func(a, b *note) bool { return *a == *b }) {
-		t.Errorf("%d pages bring %d of %d notes: %v", len(pages), len(slave.table.all()), len(n.table.all()), err)
+	err := slave.Component().Restore(pages)
+	if err != nil || len(pages) < 2 || !maps.EqualFunc(slave.table.All(), n.table.All(), func(a, b *note) bool { return *a == *b }) {
+		t.Errorf("%d pages bring %d of %d notes: %v", len(pages), len(slave.table.All()), len(n.table.All()), err)
 	}
 }
 
@@ -232,7 +234,7 @@ func TestDeletionsRemoveOnlyTheirNotes(t *testing.T) {
 	c.RemoveGroup("a", true)
 	c.RemoveGroup("b", false)
 	c.RemoveTopic("b")
-	if left := n.table.all(); len(left) != 2 || left["ab@a@0"] == nil || left["b@a@0"] == nil {
+	if left := n.table.All(); len(left) != 2 || left["ab@a@0"] == nil || left["b@a@0"] == nil {
 		t.Errorf("left are %v", left)
 	}
 }

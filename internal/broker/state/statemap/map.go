@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-package coordinate
+// Package statemap saves and replicates a map that a broker can do without. It owns the file with its journal, the pages
+// of a copy, and the content of the state records. All of them have the form of [Change].
+package statemap
 
 import (
 	"bufio"
@@ -18,183 +20,204 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 )
 
-// pageBytes is the size at which a page of a table ends. Only a page with one entry is larger.
-const pageBytes = 2 << 20
+const (
+	// pageBytes is the size at which a page ends. Only a page with one entry is larger.
+	pageBytes = 2 << 20
+	// entryBytes estimates the memory of an entry beyond its key and value.
+	entryBytes = 128
+)
 
-// Log writes the state records of a master. They need data format 10.
+// Log writes the state records of a master. Its methods must not block.
 type Log interface {
-	// Finished reports whether the upgrade to that format is finished. Until then, tables stay in memory. It must not block.
+	// Finished reports whether the upgrade to the data format of the map is finished. Until then, the map stays in memory.
 	Finished() bool
-	// Start returns nil if Record writes from now on. It may block.
-	Start() error
-	// Record appends a record, unless the broker must not write one now. It must not block.
+	// Record appends a record, unless the broker must not write one now.
 	Record(kind string, change []byte)
-	// Wait blocks until the records so far are committed like messages.
-	Wait() error
 }
 
-// Storage holds the dependencies of the tables of this package.
-type Storage struct {
+// Options configures a Map.
+type Options[V any] struct {
+	Name   string       // is the state.Component.Name
+	Kind   string       // is the kind of the state records, and the name of the file without ".json"
+	Size   func(*V) int // estimates the memory of a value
 	Logger *slog.Logger
 	FS     vfs.FS
-	Dir    string // the config directory
+	Dir    string // is the config directory
 	Log    Log
 }
 
-// table is a map that is saved and replicated. Its values are never modified. All methods may be called concurrently.
-type table[V any] struct {
-	name, kind string
-	size       func(*V) int // estimates the memory of a value
-	log        Log
-	file       *statefile.Table
+// Map is a map that is saved and replicated. Its values are never modified. All methods may be called concurrently.
+type Map[V any] struct {
+	o    Options[V]
+	file *statefile.Table
 
-	mu      vsync.Mutex
+	mu      vsync.RWMutex
 	entries map[string]*V
 	bytes   int
 }
 
-// change is the content of a state record, of a record in the journal, of a page, and of the file.
-type change[V any] struct {
+// Change is the content of a state record, of a record in the journal, of a page, and of the file.
+type Change[V any] struct {
 	Removed []string      `json:"removed,omitempty"`
 	Set     map[string]*V `json:"set,omitempty"`
 }
 
-// open reads the file. The owner has set name, kind and size. Groups can do without the file, so an error is only logged.
-func (t *table[V]) open(s Storage) {
-	t.log = s.Log
-	t.entries = map[string]*V{}
-	t.file = statefile.NewTable(statefile.TableOptions{
-		FS:     s.FS,
-		Path:   filepath.Join(s.Dir, t.fileName()),
-		Logger: s.Logger,
+// Open reads the file. An error is only logged, and leaves the map empty.
+func Open[V any](o Options[V]) *Map[V] {
+	m := &Map[V]{o: o, entries: map[string]*V{}}
+	m.file = statefile.NewTable(statefile.TableOptions{
+		FS:     o.FS,
+		Path:   filepath.Join(o.Dir, m.fileName()),
+		Logger: o.Logger,
 		Encode: func(w *bufio.Writer) error {
-			_, err := w.Write(t.encode())
+			_, err := w.Write(m.encode())
 			return err
 		},
 	})
 	load := func(content []byte) error {
-		c, err := smalltable.Decode[change[V]](t.name, content)
-		t.mergeLocked(c) // Nobody else has the table yet.
+		c, err := smalltable.Decode[Change[V]](o.Name, content)
+		m.mergeLocked(c) // Nobody else has the map yet.
 		return err
 	}
-	if _, err := t.file.Load(load, load); err != nil {
-		s.Logger.Warn("a state file cannot be read; the broker continues without it", "content", t.name, "err", err)
-		t.file.Replaced()
+	if _, err := m.file.Load(load, load); err != nil {
+		o.Logger.Warn("a state file cannot be read; the broker continues without it", "content", o.Name, "err", err)
+		m.file.Replaced()
 	}
+	return m
 }
 
-func (t *table[V]) fileName() string { return t.kind + ".json" }
+func (m *Map[V]) fileName() string { return m.o.Kind + ".json" }
 
-func (t *table[V]) encode() []byte { return javajson.Marshal(&change[V]{Set: t.all()}, javajson.Bare) }
+func (m *Map[V]) encode() []byte { return javajson.Marshal(&Change[V]{Set: m.All()}, javajson.Bare) }
 
-// component returns the callbacks that copy and save the table.
-func (t *table[V]) component() state.Component {
+// Component returns the callbacks that copy, save and back up the map. The owner adds those for deletions.
+func (m *Map[V]) Component() state.Component {
 	whenFinished := func(write func() error) func() error {
 		return func() error {
-			if !t.log.Finished() {
+			if !m.o.Log.Finished() {
 				return nil
 			}
 			return write()
 		}
 	}
 	return state.Component{
-		Name:    t.name,
-		Kind:    t.kind,
-		Files:   []string{t.fileName()},
+		Name:    m.o.Name,
+		Kind:    m.o.Kind,
+		Files:   []string{m.fileName()},
 		Derived: true,
-		Apply:   t.apply,
-		Page:    t.page,
-		Restore: t.restore,
-		Flush:   whenFinished(t.file.Flush),
-		Close:   whenFinished(t.file.Complete),
+		Apply:   m.apply,
+		Page:    m.page,
+		Restore: m.restore,
+		Backup:  m.backup,
+		Flush:   whenFinished(m.file.Flush),
+		Close:   whenFinished(m.file.Complete),
 	}
 }
 
-func (t *table[V]) get(key string) *V {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.entries[key]
+// Get returns the value of a key, or nil.
+func (m *Map[V]) Get(key string) *V {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return m.entries[key]
 }
 
-func (t *table[V]) all() map[string]*V {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return maps.Clone(t.entries)
+// All returns a copy of the map.
+func (m *Map[V]) All() map[string]*V {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return maps.Clone(m.entries)
 }
 
-func (t *table[V]) bytesOf(key string, v *V) int {
+// Each iterates over the entries. The body of the loop must not use the map.
+func (m *Map[V]) Each(yield func(key string, v *V) bool) {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	maps.All(m.entries)(yield)
+}
+
+// Bytes returns an estimate of the memory of all entries.
+func (m *Map[V]) Bytes() int {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return m.bytes
+}
+
+// BytesOf returns what an entry adds to Bytes. v may be nil.
+func (m *Map[V]) BytesOf(key string, v *V) int {
 	if v == nil {
 		return 0
 	}
-	return 2*nameBytes + len(key) + t.size(v)
+	return entryBytes + len(key) + m.o.Size(v)
+}
+
+// Change applies a change at the master, and records it. It does not block.
+func (m *Map[V]) Change(c Change[V]) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if record := m.changeLocked(c); record != nil {
+		m.o.Log.Record(m.o.Kind, record)
+	}
+}
+
+// RemoveIf removes entries without a record, because every broker applies the deletion of a topic or a group.
+func (m *Map[V]) RemoveIf(match func(key string, v *V) bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	var c Change[V]
+	for key, v := range m.entries {
+		if match(key, v) {
+			c.Removed = append(c.Removed, key)
+		}
+	}
+	m.changeLocked(c)
 }
 
 // mergeLocked changes only the memory.
-func (t *table[V]) mergeLocked(c change[V]) {
+func (m *Map[V]) mergeLocked(c Change[V]) {
 	for _, key := range c.Removed {
-		t.bytes -= t.bytesOf(key, t.entries[key])
-		delete(t.entries, key)
+		m.bytes -= m.BytesOf(key, m.entries[key])
+		delete(m.entries, key)
 	}
 	for key, v := range c.Set {
 		if v != nil {
-			t.bytes += t.bytesOf(key, v) - t.bytesOf(key, t.entries[key])
-			t.entries[key] = v
+			m.bytes += m.BytesOf(key, v) - m.BytesOf(key, m.entries[key])
+			m.entries[key] = v
 		}
 	}
 }
 
 // changeLocked applies a change in memory, and queues it for the file. It returns its record, or nil if it is empty.
-func (t *table[V]) changeLocked(c change[V]) []byte {
+func (m *Map[V]) changeLocked(c Change[V]) []byte {
 	if len(c.Removed) == 0 && len(c.Set) == 0 {
 		return nil
 	}
 	record := javajson.Marshal(&c, javajson.Bare)
-	t.mergeLocked(c)
-	t.file.Append(record)
+	m.mergeLocked(c)
+	m.file.Append(record)
 	return record
 }
 
-// recordLocked applies a change at the master.
-func (t *table[V]) recordLocked(c change[V]) {
-	if record := t.changeLocked(c); record != nil {
-		t.log.Record(t.kind, record)
-	}
-}
-
-// remove removes entries without a record, because every broker applies the deletion of a topic or a group.
-func (t *table[V]) remove(match func(key string, v *V) bool) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	var c change[V]
-	for key, v := range t.entries {
-		if match(key, v) {
-			c.Removed = append(c.Removed, key)
-		}
-	}
-	t.changeLocked(c)
-}
-
-func (t *table[V]) apply(record []byte, _ int64) error {
-	c, err := smalltable.Decode[change[V]](t.name, record)
+func (m *Map[V]) apply(record []byte, _ int64) error {
+	c, err := smalltable.Decode[Change[V]](m.o.Name, record)
 	if err != nil {
 		return err
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.mergeLocked(c)
-	t.file.Append(record)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.mergeLocked(c)
+	m.file.Append(record)
 	return nil
 }
 
-func (t *table[V]) page(after string) (page []byte, next string) {
-	all := t.all()
-	part := change[V]{Set: map[string]*V{}}
+func (m *Map[V]) page(after string) (page []byte, next string) {
+	all := m.All()
+	part := Change[V]{Set: map[string]*V{}}
 	size := 0
 	for _, key := range slices.Sorted(maps.Keys(all)) {
 		if key <= after {
 			continue
 		}
-		size += t.bytesOf(key, all[key])
+		size += m.BytesOf(key, all[key])
 		if size > pageBytes && len(part.Set) > 0 {
 			next = after
 			break
@@ -205,21 +228,27 @@ func (t *table[V]) page(after string) (page []byte, next string) {
 	return javajson.Marshal(&part, javajson.Bare), next
 }
 
-func (t *table[V]) restore(pages [][]byte) error {
-	whole := change[V]{Set: map[string]*V{}}
+func (m *Map[V]) restore(pages [][]byte) error {
+	whole := Change[V]{Set: map[string]*V{}}
 	for _, page := range pages {
-		part, err := smalltable.Decode[change[V]](t.name, page)
+		part, err := smalltable.Decode[Change[V]](m.o.Name, page)
 		if err != nil {
 			return err
 		}
 		maps.Copy(whole.Set, part.Set)
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	whole.Removed = slices.Collect(maps.Keys(t.entries))
-	if len(whole.Removed) > 0 || len(whole.Set) > 0 { // A broker without such groups gets no file.
-		t.mergeLocked(whole)
-		t.file.Replaced()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	whole.Removed = slices.Collect(maps.Keys(m.entries))
+	if len(whole.Removed) > 0 || len(whole.Set) > 0 { // A map that stays empty gets no file.
+		m.mergeLocked(whole)
+		m.file.Replaced()
 	}
 	return nil
+}
+
+func (m *Map[V]) backup(b *state.Backup) {
+	if m.Bytes() > 0 && m.o.Log.Finished() {
+		b.Files[m.fileName()] = m.encode()
+	}
 }
