@@ -51,6 +51,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/state/history"
 	"github.com/goddard-mq/goddard/internal/broker/state/inventory"
+	"github.com/goddard-mq/goddard/internal/broker/state/learnt"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/namespacelimit"
@@ -104,6 +105,7 @@ type Broker struct {
 	filters      *group.Filters
 	offsets      *offset.Table
 	history      *history.History
+	learnt       *learnt.Table
 	retries      *retry.Owners
 	subgroups    *subgroup.Table
 	canary       *canary.Service
@@ -227,6 +229,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.openLimitDelay,
 		b.createClientTables,
 		b.openTables, // must run before openStore, because log recovery needs to know which topics exist
+		b.openLearnt,
 		b.createRegistrar,
 		b.createIsolation,
 		b.addLocalTables,

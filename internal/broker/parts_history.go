@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// This file creates the history of consumer groups, and the routes of a replay.
+// This file creates the learnt facts and the history of consumer groups, and the routes of a replay.
 
 package broker
 
@@ -12,9 +12,30 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/handler/admin"
 	"github.com/goddard-mq/goddard/internal/broker/state/history"
+	"github.com/goddard-mq/goddard/internal/broker/state/learnt"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
+
+func (b *Broker) openLearnt(_ context.Context, d *Deps) error {
+	b.learnt = learnt.Open(learnt.Deps{
+		Logger:  b.log,
+		FS:      d.FS,
+		Dir:     filepath.Join(b.cfg.Load().Store.Root, "config"),
+		Format:  b.format,
+		State:   b.state,
+		Refusal: b.recordRefusal,
+	})
+	return nil
+}
+
+// recordRefusal returns why the broker must not write a state record that it can do without, or nil.
+func (b *Broker) recordRefusal() *protocol.Error {
+	if b.background.Ending().Err() != nil || !b.role.Leads() {
+		return protocol.Errorf(protocol.ServiceNotAvailable, "this broker is not the master of its group, or is being stopped")
+	}
+	return b.refusal()
+}
 
 // openHistory opens the history of consumer groups. It must follow the steps whose components correct offsets when the
 // broker becomes the master.
@@ -27,7 +48,7 @@ func (b *Broker) openHistory(_ context.Context, d *Deps) error {
 		Offsets:    b.offsets,
 		Enabled:    func() bool { return b.state.Leads() && b.format.Finished() >= dataformat.V10 },
 		Record:     b.state.OptionalRecorder(history.Kind),
-		MayRecord:  func() bool { return b.role.Leads() && b.refusal() == nil && b.background.Ending().Err() == nil },
+		MayRecord:  func() bool { return b.recordRefusal() == nil },
 		HasSlaves:  func() bool { return len(b.role.HAStatus().Connections) > 0 },
 		QueueRange: b.store.QueueRange,
 	})

@@ -18,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/subgroup"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/state/inventory"
+	"github.com/goddard-mq/goddard/internal/broker/state/learnt"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
@@ -35,6 +36,7 @@ type Parts struct {
 	Logger     *slog.Logger
 	Store      *store.Store
 	State      *state.State
+	Learnt     *learnt.Table
 	Topics     *topic.Table
 	Groups     *group.Table
 	Members    *group.Members
@@ -153,6 +155,14 @@ func (p *Parts) lead() {
 		Refusal:     func() *protocol.Error { return p.SubgroupRefusal },
 	})
 	p.Must(err)
+	p.Learnt = learnt.Open(learnt.Deps{
+		Logger:  p.Logger,
+		FS:      p.Disk,
+		Dir:     "/data/config",
+		Format:  format,
+		State:   p.State,
+		Refusal: func() *protocol.Error { return nil },
+	})
 	p.Must(p.State.Open(p.Store))
 	p.Cleanup(func() { p.Must(p.State.Close()) })
 	p.Must(p.State.Lead())

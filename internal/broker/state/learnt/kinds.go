@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package learnt
+
+// Kind says what a fact means. It is stored, so it must never change. docs/internals/formats/state-files.md lists the kinds.
+type Kind string
+
+// The kinds of facts. Each comment names the fields of the Key that the kind uses, and the value.
+const (
+	// Abandoned says that Group has stopped reading Topic. The value is empty.
+	Abandoned Kind = "abandoned"
+)
