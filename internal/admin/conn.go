@@ -73,7 +73,7 @@ type signedConns struct {
 // Call sends a request to a server and waits for the response. Brokers of RocketMQ 4 leave a field of key queries out of the signature,
 // and later ones do not, so such a query may be sent twice.
 func (c signedConns) Call(ctx context.Context, addr string, req *remoting.Command) (*remoting.Command, error) {
-	req = withForce(ctx, attributed(ctx, req))
+	req = withConsent(ctx, attributed(ctx, req))
 	keys := c.credentials()
 	resp, err := c.Client.Call(ctx, addr, keys.Sign(req))
 	if err == nil && req.Code == protocol.QueryMessage && protocol.ErrBadSignatureV4.In(resp.Remark) {

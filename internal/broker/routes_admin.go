@@ -409,7 +409,7 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 			Code:   protocol.PreviewChange,
 			Name:   "preview change",
 			Access: router.Get.On(router.Cluster),
-			Handle: admin.PreviewChange(b.losses.guard, b.newStallChecker()),
+			Handle: admin.PreviewChange(b.losses.guard, b.newStallChecker(), admin.Identities{Topics: b.topics, Groups: b.groups, Learnt: b.learnt}),
 		},
 		{
 			Code:   protocol.GetSharedSettings,

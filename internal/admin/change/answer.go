@@ -16,7 +16,7 @@ import (
 // Answer is what a user has said to a change. The zero value is no answer.
 type Answer struct {
 	all    bool  // accepts every plan
-	forces bool  // also overrules the brokers, see admin.Force
+	forces bool  // gives the brokers protocol.ConsentAll
 	seen   marks // of the plan that the user has accepted, or nil
 }
 

@@ -33,6 +33,7 @@ func (c *Define) Subject() string { return "define" }
 
 // Describe implements Change.
 func (c *Define) Describe(ctx context.Context, p *Plan) error {
+	p.Bind(c.New)
 	changed := map[string]safety.Configs{}
 	for _, t := range c.New.Topics {
 		changed[t.Config.TopicName] = safety.Configs{}
@@ -87,7 +88,7 @@ const Objected safety.Kind = "objected"
 
 // Try asks the brokers whether they would accept the definitions. It changes nothing.
 func (c *Define) Try(ctx context.Context, p *Plan) error {
-	return clusteradmin.ApplyDefinitions(admin.Force(ctx, p.answer.forces), p.Admin, p.Target, c.Old, c.New, true)
+	return clusteradmin.ApplyDefinitions(admin.Consenting(ctx, p.Consent()), p.Admin, p.Target, c.Old, c.New, true)
 }
 
 // Execute implements Change. It returns no brokers, because the change concerns the whole cluster.

@@ -11,6 +11,9 @@
 //   - Yes covers everything.
 //   - The token of an earlier plan covers what that plan has announced.
 //
+// The requests of a change carry only the protocol.Consent that its plan has shown. So a yes to disorder hides no queue.
+// A token holds only for the same subject, the same content (Plan.Bind) and the same objects (OfTopics, OfGroup).
+//
 // A token holds the counts and the positions of its plan, so no server keeps a plan. With a token, Make plans the change
 // again, but stops at the earlier positions: a reset skips no newer message, and a purge removes none. A deletion has no
 // such position. If it would now lose more, the user has to answer the new plan. If new messages are the cause, that

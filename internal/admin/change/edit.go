@@ -35,6 +35,9 @@ type EditTopic struct {
 // Subject implements Change.
 func (c *EditTopic) Subject() string { return "edit topic " + c.Topic }
 
+// BoundTopics implements OfTopics.
+func (c *EditTopic) BoundTopics() []string { return []string{c.Topic} }
+
 // read sets Before and Updates.
 func (c *EditTopic) read(ctx context.Context, p *Plan) (err error) {
 	c.Before, c.unreached = topicadmin.TopicConfigsToChange(ctx, p.Admin, p.Target, c.Topic)
@@ -60,6 +63,7 @@ func (c *EditTopic) Describe(ctx context.Context, p *Plan) error {
 	if err := c.read(ctx, p); err != nil {
 		return err
 	}
+	p.Bind(c.Updates, c.Queues)
 	final := safety.Configs{}
 	for broker, old := range c.Before {
 		if c.Updates[broker] == nil && old.WriteQueueNums >= c.Queues {
@@ -107,8 +111,12 @@ type SetTopic struct{ Config *protocol.TopicConfig }
 // Subject implements Change.
 func (c *SetTopic) Subject() string { return "set topic " + c.Config.TopicName }
 
+// BoundTopics implements OfTopics.
+func (c *SetTopic) BoundTopics() []string { return []string{c.Config.TopicName} }
+
 // Describe implements Change.
 func (c *SetTopic) Describe(ctx context.Context, p *Plan) error {
+	p.Bind(c.Config)
 	p.addCosts(safety.TopicSet(ctx, p.Admin, p.Target, c.Config))
 	return nil
 }
@@ -130,6 +138,9 @@ type EditGroup struct {
 // Subject implements Change.
 func (c *EditGroup) Subject() string { return "edit group " + c.Group }
 
+// BoundGroup implements OfGroup.
+func (c *EditGroup) BoundGroup() string { return c.Group }
+
 // Describe implements Change.
 func (c *EditGroup) Describe(ctx context.Context, p *Plan) (err error) {
 	c.Before, c.unreached = groupadmin.Group(ctx, p.Admin, p.Target, c.Group)
@@ -140,6 +151,7 @@ func (c *EditGroup) Describe(ctx context.Context, p *Plan) (err error) {
 	if err != nil {
 		return err
 	}
+	p.Bind(c.Updates)
 	p.addCosts(safety.GroupCosts(ctx, p.Admin, p.Target, c.Updates), nil)
 	return nil
 }

@@ -26,7 +26,10 @@ func (c *DeleteGroup) Subject() string {
 	return fmt.Sprintf("delete group %s, offsets %t", c.Group, c.Offsets)
 }
 
-// BoundTopics implements OfTopics. A group has no id, but its retry topic is deleted with it.
+// BoundGroup implements OfGroup.
+func (c *DeleteGroup) BoundGroup() string { return c.Group }
+
+// BoundTopics implements OfTopics. Where a group has no id, its retry topic identifies it.
 func (c *DeleteGroup) BoundTopics() []string { return []string{protocol.RetryTopic(c.Group)} }
 
 // Execute implements Change.
@@ -123,6 +126,9 @@ type DeleteOffsets struct {
 
 // Subject implements Change.
 func (c *DeleteOffsets) Subject() string { return "delete offsets " + c.Group + " " + c.Topic }
+
+// BoundGroup implements OfGroup.
+func (c *DeleteOffsets) BoundGroup() string { return c.Group }
 
 // BoundTopics implements OfTopics.
 func (c *DeleteOffsets) BoundTopics() []string { return []string{c.Topic} }

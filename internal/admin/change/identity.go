@@ -3,19 +3,26 @@
 
 package change
 
-// A topic can be deleted and created again while a user reads a plan. Java brokers give a topic no id, so a token
-// recognizes its topic by one queue at each broker: offsets never fall, and a message keeps its store time.
+// A topic or a group can be deleted and created again while a user reads a plan. A token therefore holds its id at each
+// broker. Java brokers have no ids, and not every user may read them, so a token also recognizes its topic by one queue
+// at each broker: offsets never fall, and a message keeps its store time.
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // OfTopics is a Change whose token holds only for the topics for which it was made.
 type OfTopics interface{ BoundTopics() []string }
+
+// OfGroup is a Change whose token holds only for the group for which it was made.
+type OfGroup interface{ BoundGroup() string }
 
 // sample is the state of the queue by which a topic is recognized at one broker.
 type sample struct {
@@ -23,15 +30,45 @@ type sample struct {
 	storeTime         int64 // of the message at first, in ms. It is 0 if that is unknown
 }
 
-// identifyTopics marks the topics of the change. It returns false if the answered plan has seen other ones.
-// Errors are ignored, because Describe reports the brokers that cannot be asked.
-func (p *Plan) identifyTopics(ctx context.Context) (same bool) {
-	c, ok := p.change.(OfTopics)
-	if !ok || p.answer.all {
-		return true
+// bindObjects binds the token to the topics and the group of the change.
+func (p *Plan) bindObjects(ctx context.Context) {
+	if c, ok := p.change.(OfTopics); ok {
+		p.BindTopics(ctx, c.BoundTopics()...)
 	}
-	same = true
-	for _, topic := range c.BoundTopics() {
+	if c, ok := p.change.(OfGroup); ok {
+		p.bindIDs(ctx, p.Target, protocol.Object{Group: c.BoundGroup()})
+	}
+}
+
+// bindIDs marks the ids of an object at the masters of a target. Errors are ignored, as in BindTopics.
+func (p *Plan) bindIDs(ctx context.Context, t admin.Target, object protocol.Object) {
+	if p.answer.all {
+		return
+	}
+	masters, _ := p.Admin.Masters(ctx, t)
+	ids, _ := admin.Each("ask for an id", masters, func(b admin.Broker) ([]string, error) {
+		return safety.Identify(ctx, p.Admin, b, []protocol.Object{object})
+	})
+	for i, id := range ids {
+		if len(id) == 0 || id[0] == "" {
+			continue
+		}
+		name, now := fmt.Sprintf("id %q %s", object, masters[i].Name), int64(keyOf(id[0]))
+		if earlier, found := p.Earlier(name); found && earlier != now {
+			p.rebound = true
+		}
+		p.Mark(name, now)
+	}
+}
+
+// BindTopics makes the token hold only for these topics, and not for later ones of the same names. It is for topics that
+// only Describe finds, see OfTopics. Errors are ignored, because Describe reports the brokers that cannot be asked.
+func (p *Plan) BindTopics(ctx context.Context, topics ...string) {
+	if p.answer.all {
+		return
+	}
+	for _, topic := range topics {
+		p.bindIDs(ctx, p.Target.Around(topic), protocol.Object{Topic: topic})
 		masters, _ := p.Admin.MastersOfTopic(ctx, p.Target, topic)
 		samples, _ := admin.Each("ask for the queues of topic "+topic, masters, func(b admin.Broker) (*sample, error) {
 			earlier, _ := p.earlierSample(topic, b)
@@ -42,7 +79,7 @@ func (p *Plan) identifyTopics(ctx context.Context) (same bool) {
 				continue
 			}
 			if earlier, found := p.earlierSample(topic, masters[i]); found && !now.continues(earlier) {
-				same = false
+				p.rebound = true
 			}
 			if now.end > 0 {
 				for name, value := range now.fields(topic, masters[i]) {
@@ -51,7 +88,6 @@ func (p *Plan) identifyTopics(ctx context.Context) (same bool) {
 			}
 		}
 	}
-	return same
 }
 
 // takeSample reads the preferred queue if it has ever had a message, and otherwise the first one that has.

@@ -45,6 +45,9 @@ func (c *Move) Subject() string {
 	return subject
 }
 
+// BoundGroup implements OfGroup.
+func (c *Move) BoundGroup() string { return c.Group }
+
 // BoundTopics implements OfTopics.
 func (c *Move) BoundTopics() []string {
 	if c.Source != "" {

@@ -5,12 +5,14 @@ package change
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/safety"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Change is an administrative change. Its value also keeps what Describe has found, for Execute and for the caller.
@@ -33,14 +35,16 @@ type Plan struct {
 	Warnings             safety.Warnings
 	// Sending is true if the plan warns that its losses still grow.
 	Sending bool
-	// Outdated is true if the answer was given to another change, or to an earlier topic of the same name.
+	// Outdated is true if the answer was given to another change, to other content, or to an earlier object of the same name.
 	Outdated bool
 
 	change    Change
 	answer    Answer
 	marks     marks
-	growth    int64       // of the sources since the answered plan, see source
-	ifGrowing safety.Text // is the warning of a plan with Sending
+	growth    int64            // of the sources since the answered plan, see source
+	ifGrowing safety.Text      // is the warning of a plan with Sending
+	needs     protocol.Consent // is what the brokers have asked for
+	rebound   bool             // is true if the answered plan had other content or objects
 	confirmed bool
 }
 
@@ -49,7 +53,7 @@ const Growing safety.Kind = "sending"
 
 // needAnswer has the kinds of warnings that a user must confirm, like a loss.
 var needAnswer = []safety.Kind{
-	safety.Refused, safety.Loss, safety.Unread, safety.Unreadable, safety.LastValues, safety.Unchecked, Objected,
+	safety.Refused, safety.Reordered, safety.Loss, safety.Unread, safety.Unreadable, safety.LastValues, safety.Unchecked, Objected,
 }
 
 // worthQuestion has further kinds of warnings about which a person is asked. They do not stop a script.
@@ -59,23 +63,56 @@ var worthQuestion = []safety.Kind{
 
 // Make returns the plan of a change.
 func Make(ctx context.Context, a *admin.Conn, t admin.Target, c Change, answer Answer) (*Plan, error) {
-	p := &Plan{Admin: a, Target: t, change: c, answer: answer, marks: marks{}}
-	subject := fmt.Sprintf("subject %q at %q %q", c.Subject(), t.Cluster, t.Broker)
-	_, sameChange := p.Earlier(subject)
-	sameTopics := p.identifyTopics(ctx)
-	p.Outdated = answer.seen != nil && (!sameChange || !sameTopics)
-	if p.Outdated {
-		p.answer = Answer{}
+	p := newPlan(a, t, c, answer)
+	if p.identify(ctx) {
+		if err := p.describe(ctx); err != nil {
+			return nil, err
+		}
+		if !p.rebound {
+			return p, nil
+		}
 	}
-	p.Mark(subject, 0)
-	p.ifGrowing = safety.Say("producers are still sending, and what arrives until the change is made is lost too")
-	if err := c.Describe(ctx, p); err != nil {
+	p = newPlan(a, t, c, Answer{})
+	p.Outdated = true
+	p.identify(ctx)
+	if err := p.describe(ctx); err != nil {
 		return nil, err
+	}
+	return p, nil
+}
+
+func newPlan(a *admin.Conn, t admin.Target, c Change, answer Answer) *Plan {
+	p := &Plan{Admin: a, Target: t, change: c, answer: answer, marks: marks{}}
+	p.ifGrowing = safety.Say("producers are still sending, and what arrives until the change is made is lost too")
+	return p
+}
+
+// identify marks the subject and the objects of the change. It returns false if the answer was given to others.
+func (p *Plan) identify(ctx context.Context) (same bool) {
+	p.Bind(p.change.Subject(), p.Target.Cluster, p.Target.Broker)
+	p.bindObjects(ctx)
+	return !p.rebound
+}
+
+func (p *Plan) describe(ctx context.Context) error {
+	if err := p.change.Describe(ctx, p); err != nil {
+		return err
 	}
 	p.Lost = shortened(p.Lost)
 	p.review()
-	p.confirmed = p.confirmed && !p.Outdated
-	return p, nil
+	return nil
+}
+
+// Bind makes the token hold only for a change with this content, such as new settings. It compares their JSON.
+func (p *Plan) Bind(content ...any) {
+	encoded, err := json.Marshal(content)
+	if err != nil {
+		panic(fmt.Sprintf("bind the plan of %s: %v", p.change.Subject(), err))
+	}
+	name := "content " + string(encoded)
+	_, found := p.Earlier(name)
+	p.rebound = p.rebound || (p.Repeats() && !found)
+	p.Mark(name, 0)
 }
 
 // review compares the plan with the answered one, and completes the marks.
@@ -105,7 +142,13 @@ func (p *Plan) review() {
 			p.Mark(name, 0)
 		}
 	}
-	p.confirmed = p.answer.all || !exceeds
+	p.needs |= p.Warnings.Consent()
+	shown, _ := p.Earlier("consent")
+	exceeds = exceeds || !protocol.Consent(shown).Covers(p.needs)
+	if p.needs != 0 {
+		p.Mark("consent", int64(p.needs))
+	}
+	p.confirmed = (p.answer.all || !exceeds) && !p.Outdated
 }
 
 // Lose adds an item to Lost, unless its count is 0.
@@ -161,7 +204,9 @@ func (p *Plan) source(name string, value int64) {
 func (p *Plan) Token() string { return p.marks.token() }
 
 // NeedsAnswer reports whether the change loses something, or could not be checked.
-func (p *Plan) NeedsAnswer() bool { return len(p.Lost) > 0 || p.Warnings.First(needAnswer...) != nil }
+func (p *Plan) NeedsAnswer() bool {
+	return len(p.Lost) > 0 || p.needs != 0 || p.Warnings.First(needAnswer...) != nil
+}
 
 // WorthQuestion reports whether a person who has not answered yet should be asked.
 func (p *Plan) WorthQuestion() bool {
@@ -194,8 +239,18 @@ func (p *Plan) Apply(ctx context.Context) ([]admin.Broker, error) {
 	if err := p.Check(); err != nil {
 		return nil, err
 	}
-	lossAccepted := p.Repeats() && p.Warnings.First(safety.Refused) != nil
-	return p.change.Execute(admin.Force(ctx, p.answer.forces || lossAccepted), p)
+	return p.change.Execute(admin.Consenting(ctx, p.Consent()), p)
+}
+
+// Consent returns the harm that the brokers may do: all of it after Yes, and otherwise what a confirmed plan has shown.
+func (p *Plan) Consent() protocol.Consent {
+	switch {
+	case p.answer.forces:
+		return protocol.ConsentAll
+	case p.confirmed && p.Repeats():
+		return p.needs
+	}
+	return 0
 }
 
 // Remarks returns the warnings that do not repeat an item of Lost.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/safety"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // backlog is the deletion of a topic whose state the test sets.
@@ -21,7 +22,10 @@ type backlog struct {
 	end      int64
 	unread   map[string]int64
 	unknown  error
+	settings map[string]string
+	needs    protocol.Consent
 	executed int
+	consent  protocol.Consent // of the last execution
 }
 
 func (b *backlog) Subject() string { return b.name }
@@ -32,10 +36,13 @@ func (b *backlog) Describe(_ context.Context, p *Plan) error {
 	}
 	p.source("queues", b.end)
 	p.doubt(b.unknown)
+	p.Bind(b.settings)
+	p.needs |= b.needs
 	return nil
 }
 
-func (b *backlog) Execute(context.Context, *Plan) ([]admin.Broker, error) {
+func (b *backlog) Execute(_ context.Context, p *Plan) ([]admin.Broker, error) {
+	b.consent = p.Consent()
 	b.executed++
 	return nil, nil
 }
@@ -102,6 +109,8 @@ func TestTokenCoversOnlyWhatWasAnnounced(t *testing.T) {
 		"the loss moves to another":  {func(b *backlog) { b.unread = map[string]int64{"b": 1} }, false, false},
 		"a broker stops answering":   {func(b *backlog) { b.unknown = errors.New("no response") }, false, false},
 		"the token is for another":   {func(b *backlog) { b.name = "other" }, false, false},
+		"it has other content":       {func(b *backlog) { b.settings = map[string]string{"a": "1"} }, false, false},
+		"it does another harm":       {func(b *backlog) { b.needs = protocol.ConsentDisorder }, false, false},
 		"and that one loses nothing": {func(b *backlog) { b.name, b.unread = "other", nil }, false, false},
 	} {
 		b := &backlog{end: 10, unread: map[string]int64{"a": 10, "b": 0}}
@@ -113,6 +122,17 @@ func TestTokenCoversOnlyWhatWasAnnounced(t *testing.T) {
 		}
 		if _, made := b.try(t, second.Token()); !made {
 			t.Errorf("%s: the second plan cannot be confirmed", name)
+		}
+	}
+}
+
+func TestRequestCarriesOnlyTheConsentThatWasShown(t *testing.T) {
+	t.Parallel()
+	b := &backlog{needs: protocol.ConsentDisorder}
+	p, _ := b.try(t, "")
+	for answer, want := range map[string]protocol.Consent{p.Token(): protocol.ConsentDisorder, "yes": protocol.ConsentAll} {
+		if _, made := b.try(t, answer); !made || b.consent != want {
+			t.Errorf("with the answer %s, the change was made: %t, with the consent %q", answer, made, b.consent)
 		}
 	}
 }

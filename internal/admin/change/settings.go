@@ -22,11 +22,12 @@ type SetSettings struct {
 	Changed []clusteradmin.SettingsChange
 }
 
-// Subject implements Change. It leaves out the values, which may be secret.
+// Subject implements Change. It leaves out the values, which Describe binds.
 func (c *SetSettings) Subject() string { return fmt.Sprint("set ", admin.SortedKeys(c.Values)) }
 
 // Describe implements Change.
 func (c *SetSettings) Describe(ctx context.Context, p *Plan) error {
+	p.Bind(c.Values)
 	// A failed check must not stop the change: the brokers refuse a loss, and the change itself reports those that fail.
 	lowered, _ := safety.StorageLimits(ctx, p.Admin, p.Target, c.Values)
 	p.addCosts(safety.SettingsCosts(ctx, p.Admin, p.Target, c.Values), lowered)
@@ -37,17 +38,4 @@ func (c *SetSettings) Describe(ctx context.Context, p *Plan) error {
 func (c *SetSettings) Execute(ctx context.Context, p *Plan) (_ []admin.Broker, err error) {
 	c.Changed, err = clusteradmin.SetBrokerSettings(ctx, p.Admin, p.Target, !c.OnlyMasters, c.Values)
 	return nil, err
-}
-
-// addCosts adds what the brokers say about a lower limit, and the warnings that the tool has found by itself.
-func (p *Plan) addCosts(costs *safety.Costs, known safety.Warnings) {
-	total := costs.Transactions
-	for _, group := range admin.SortedKeys(costs.Unread) {
-		p.Lose(unreadOf(group, costs.Unread[group]))
-		total += costs.Unread[group]
-	}
-	p.Lose(LostTransactions(costs.Transactions))
-	p.Warnings = append(p.Warnings, costs.With(known)...)
-	p.source("beyond the limit", total)
-	p.ifGrowing = safety.Say("more messages pass the new limit all the time, and they are lost too")
 }

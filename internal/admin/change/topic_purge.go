@@ -31,6 +31,9 @@ func (c *Purge) Subject() string {
 	return fmt.Sprintf("purge topic %s, all: %t", c.Topic, c.Before == nil)
 }
 
+// BoundTopics implements OfTopics.
+func (c *Purge) BoundTopics() []string { return []string{c.Topic} }
+
 // Execute implements Change.
 func (c *Purge) Execute(ctx context.Context, p *Plan) (done []admin.Broker, err error) {
 	c.Parts, err = topicadmin.Purge(ctx, p.Admin, c.Topic, c.Parts)

@@ -181,7 +181,8 @@ func startAt(ctx context.Context, a *admin.Conn, c topicadmin.QueueChange, group
 		err = groupadmin.Commit(ctx, a, b, group.GroupName, topic, q, at)
 		if admin.IsCode(err, protocol.SubscriptionGroupNotExist) {
 			// The group is a copy, so its limits have been accepted before.
-			if _, err = groupadmin.SetGroup(admin.Force(ctx, true), a, admin.Target{Cluster: b.Cluster, Broker: b.Name}, group); err == nil {
+			accepted := admin.Consenting(ctx, protocol.ConsentLoss|protocol.ConsentUncounted)
+			if _, err = groupadmin.SetGroup(accepted, a, admin.Target{Cluster: b.Cluster, Broker: b.Name}, group); err == nil {
 				err = groupadmin.Commit(ctx, a, b, group.GroupName, topic, q, at)
 			}
 		}
@@ -338,7 +339,7 @@ func RemoveQueues(ctx context.Context, a *admin.Conn, topic string, changes []to
 		c := changes[slices.IndexFunc(changes, func(c topicadmin.QueueChange) bool { return c.Broker == b })]
 		c.Config = configs[b.Name]
 		// The queues are checked here, before and after, so the broker need not keep them.
-		if err := setQueues(admin.Force(ctx, true), a, &c, c.To, c.To); err != nil {
+		if err := setQueues(admin.Consenting(ctx, protocol.ConsentHiddenQueues), a, &c, c.To, c.To); err != nil {
 			return err
 		}
 		for q := c.To; q < c.From; q++ {

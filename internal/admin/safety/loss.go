@@ -21,16 +21,27 @@ import (
 // The kinds of the warnings that count what a lower limit removes.
 const (
 	Loss    Kind = "loss"    // the brokers make the change
-	Refused Kind = "refused" // the change is made only if it is forced, see admin.Force
+	Refused Kind = "refused" // the brokers make the change only with Costs.Needs
 )
 
-// Costs is what the masters of a target have answered about a change, see protocol.PreviewChange. Java brokers and release
-// 1.2 do not answer, and nor does any broker without the right to read its settings. Guarded is true only if all masters
-// have answered so.
-type Costs struct {
-	protocol.Assessment
-	refused bool
+// Reordered is the kind of a warning about a change that brokers make only with protocol.ConsentDisorder.
+const Reordered Kind = "reordered"
+
+// Consent returns what a user accepts together with these warnings, besides Costs.Needs.
+func (all Warnings) Consent() (c protocol.Consent) {
+	if all.First(Reordered) != nil {
+		c |= protocol.ConsentDisorder
+	}
+	if all.First(Unchecked) != nil {
+		c |= protocol.ConsentUncounted
+	}
+	return c
 }
+
+// Costs is what the masters of a target have answered about a change, see protocol.PreviewChange. Java brokers and release
+// 1.2 do not answer, and nor does any broker without the right to read its settings. Guarded and Typed are true only if
+// all masters have answered so.
+type Costs struct{ protocol.Assessment }
 
 // Assess asks the masters of a target what a change would cost. It reports no error, because the brokers check the change
 // again when they get it.
@@ -45,14 +56,28 @@ func Assess(ctx context.Context, a *admin.Conn, t admin.Target, change *protocol
 	})
 	c := new(Costs)
 	c.Guarded = len(answers) > 0
+	c.Typed = len(answers) > 0
 	for _, one := range answers {
 		c.Guarded = c.Guarded && one != nil && one.Guarded
-		if one != nil {
-			c.Add(one)
-			c.refused = c.refused || (one.Guarded && one.NeedsForce())
+		c.Typed = c.Typed && one != nil && one.Typed
+		if one == nil {
+			continue
 		}
+		if one.Guarded && !one.Typed {
+			one.Needs = one.Harms()
+		}
+		c.Add(one)
 	}
 	return c
+}
+
+// Identify returns the ids of some objects at a master, see protocol.Assessment.IDs. Some brokers have none.
+func Identify(ctx context.Context, a *admin.Conn, b admin.Broker, objects []protocol.Object) ([]string, error) {
+	answer, err := assessAt(ctx, a, b, javajson.Marshal(&protocol.ProposedChange{Identify: objects}, javajson.Standard))
+	if err != nil || len(answer.IDs) != len(objects) {
+		return nil, err
+	}
+	return answer.IDs, nil
 }
 
 // assessAt sends an encoded protocol.ProposedChange to a broker.
@@ -64,7 +89,7 @@ func assessAt(ctx context.Context, a *admin.Conn, b admin.Broker, body []byte) (
 // With returns known together with the warnings of the brokers. known has those that this package finds by itself, also
 // for brokers that do not answer.
 func (c *Costs) With(known Warnings) Warnings {
-	if c.Guarded && !c.refused { // the brokers keep removed queues until they are consumed
+	if c.keepsQueues(c.Needs | known.Consent()) {
 		known = known.Without(Unread)
 	}
 	all := append(c.losses(), known...)
@@ -83,10 +108,15 @@ func (c *Costs) With(known Warnings) Warnings {
 	return slices.Concat(all, c.backlogs(), c.differentFilters())
 }
 
+// keepsQueues reports whether all brokers keep removed queues until they are consumed, if the request has a consent.
+func (c *Costs) keepsQueues(consent protocol.Consent) bool {
+	return c.Guarded && !consent.Covers(protocol.ConsentHiddenQueues) && (c.Typed || !consent.Forces())
+}
+
 // losses returns a warning for each of the groups that lose the most, or one about a limit below its floor.
 func (c *Costs) losses() (all Warnings) {
 	kind := Loss
-	if c.refused {
+	if c.Needs != 0 {
 		kind = Refused
 	}
 	groups, others := c.WorstGroups()
@@ -121,7 +151,7 @@ func GivenUp(transactions int64) Text {
 func (all Warnings) Refusal() error {
 	var texts []string
 	for _, w := range all {
-		if w.Kind == Refused {
+		if w.Kind == Refused || w.Kind == Reordered {
 			texts = append(texts, w.String())
 		}
 	}

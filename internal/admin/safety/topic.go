@@ -232,7 +232,7 @@ func (c *Checker) reordered(ctx context.Context, before, after Configs) Warnings
 		switch why {
 		case attr.KeysOrdered:
 			if verdict := c.judgeOrder(ctx, before, after); verdict.Refusal != nil {
-				return Warnings{{Refused, Say("the change could put messages out of order: %s", verdict.Refusal)}}
+				return Warnings{{Reordered, Say("the change could put messages out of order: %s", verdict.Refusal)}}
 			} else if len(verdict.Grows) > 0 {
 				return Warnings{{Growth, Say(
 					"topic %s keeps its order for orderly groups: the new queues take messages after producers have learned of them",

@@ -75,7 +75,10 @@ func (j *Job) define(ctx context.Context, old *clusteradmin.Defined) error {
 	if len(plan.Changes) == 0 {
 		return nil
 	}
-	err = clusteradmin.ApplyDefinitions(admin.Force(ctx, j.onlyTooLow(ctx, plan)), j.Conn, j.Target, old, &plan.Definitions, false)
+	if j.onlyTooLow(ctx, plan) {
+		ctx = admin.Consenting(ctx, protocol.ConsentLoss|protocol.ConsentUncounted)
+	}
+	err = clusteradmin.ApplyDefinitions(ctx, j.Conn, j.Target, old, &plan.Definitions, false)
 	if refused, ok := errors.AsType[*clusteradmin.RefusedError](err); ok {
 		return plan.Refused(refused)
 	}
@@ -112,10 +115,10 @@ func (j *Job) keepLimits(ctx context.Context, old *clusteradmin.Defined, plan *d
 }
 
 // onlyTooLow reports whether a plan has a limit below its floor, but removes nothing now. That must not stop a start, so
-// the plan is forced, and the broker logs a warning.
+// the plan gets consent, and the broker logs a warning.
 func (j *Job) onlyTooLow(ctx context.Context, plan *definitions.Plan) bool {
 	costs := j.assess(ctx, plan.Settings, plan.Groups)
-	return costs.NeedsForce() && !costs.Loses()
+	return len(costs.TooLow()) > 0 && !costs.Loses()
 }
 
 func (j *Job) assess(ctx context.Context, settings map[string]string, groups []protocol.GroupDefinition) *safety.Costs {

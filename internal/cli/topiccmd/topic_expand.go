@@ -35,7 +35,7 @@ func (f *queuesFlags) addTo(cmd *cobra.Command, usage string) {
 
 // accept prints the warnings of a plan, or returns the one for which the brokers would refuse it.
 func (f *queuesFlags) accept(a *admin.Conn, warnings safety.Warnings) error {
-	if w := warnings.First(safety.Refused); w != nil && !f.force {
+	if w := warnings.First(safety.Refused, safety.Reordered); w != nil && !f.force {
 		return fmt.Errorf("%s. To make it anyway, use --force", w)
 	}
 	warnings.Notify(a)

@@ -28,6 +28,9 @@ type DoneWarned struct {
 // Warn translates warnings.
 func (c *Call) Warn(warnings safety.Warnings) (w Warned) {
 	for _, one := range warnings {
+		if one.Kind == safety.Reordered { // The API has one kind for all that brokers refuse.
+			one.Kind = safety.Refused
+		}
 		w.Warnings = append(w.Warnings, warning{string(one.Kind), one.In(c.Say)})
 	}
 	return w

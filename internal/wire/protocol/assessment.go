@@ -14,14 +14,10 @@ import (
 // request is a ProposedChange, and that of the response is an Assessment. Only Goddard has this request.
 const PreviewChange int32 = 902170
 
-// ForceField is a header field of the requests that change settings, topics or groups. With the value "true", the broker makes
-// the change even if that removes unread messages. Only Goddard has this field.
-const ForceField = "goddardForce"
-
-// ErrWouldLose is the cause for which a broker refuses a change without ForceField.
+// ErrWouldLose is the cause for which a broker refuses a change that lacks the Consent to its loss.
 const ErrWouldLose Cause = "the change could remove unread messages"
 
-// NeedsForce reports whether a broker has refused a change that it would make with ForceField.
+// NeedsForce reports whether a broker has refused a change that it would make with more Consent.
 func NeedsForce(err error) bool {
 	return errors.Is(err, ErrWouldLose) || errors.Is(err, ErrWouldReorder)
 }
@@ -37,6 +33,14 @@ type ProposedChange struct {
 	Order bool `json:"order,omitempty"`
 	// UseOf names the topic for which Assessment.Use is wanted.
 	UseOf string `json:"useOf,omitempty"`
+	// Identify has the objects for which Assessment.IDs is wanted.
+	Identify []Object `json:"identify,omitempty"`
+}
+
+// Object names either a topic or a consumer group.
+type Object struct {
+	Topic string `json:"topic,omitempty"`
+	Group string `json:"group,omitempty"`
 }
 
 // ProposedGroup is a change of one consumer group. Its fields are like those of ProposedTopic.
@@ -105,14 +109,18 @@ type LoweredLimit struct {
 	// To is the new limit with its unit, such as "36h".
 	To string `json:"to"`
 	// Floor is set if the new limit is so low that it will remove messages that arrive later. It is the lowest limit
-	// that needs no ForceField.
+	// that needs no Consent.
 	Floor string `json:"floor,omitempty"`
 }
 
 // Assessment describes what a ProposedChange would cost.
 type Assessment struct {
 	// Guarded is true if the broker refuses to lose messages, and keeps removed queues readable until they are consumed.
-	Guarded bool           `json:"guarded"`
+	Guarded bool `json:"guarded"`
+	// Needs is the consent without which the broker refuses the change.
+	Needs Consent `json:"needs,omitempty"`
+	// Typed is true if the broker sets Needs, and reads ConsentField. Otherwise it knows only ForceField.
+	Typed   bool           `json:"typed,omitempty"`
 	Lowered []LoweredLimit `json:"lowered,omitempty"`
 	// Unread has the number of unread messages that are beyond the new limits, by consumer group.
 	Unread map[string]int64 `json:"unread,omitempty"`
@@ -123,6 +131,8 @@ type Assessment struct {
 	// Order and Use answer the fields of ProposedChange. Use says why the topic is not idle and consumed at this broker.
 	Order *OrderVerdict `json:"order,omitempty"`
 	Use   *Phrase       `json:"use,omitempty"`
+	// IDs answers ProposedChange.Identify. An object that is created again gets another id. One that is missing has "".
+	IDs []string `json:"ids,omitempty"`
 }
 
 // Loses reports whether the change would remove unread messages or give up transactions.
@@ -133,8 +143,24 @@ func (a *Assessment) TooLow() []LoweredLimit {
 	return slices.DeleteFunc(slices.Clone(a.Lowered), func(l LoweredLimit) bool { return l.Floor == "" })
 }
 
-// NeedsForce reports whether a broker that is guarded makes the change only with ForceField.
-func (a *Assessment) NeedsForce() bool { return a.Loses() || len(a.TooLow()) > 0 }
+// Harms returns the consent that a guarded broker needs for the change.
+func (a *Assessment) Harms() (c Consent) {
+	for _, l := range a.Lowered {
+		switch {
+		case l.Limit == LimitQueues && a.Loses():
+			c |= ConsentHiddenQueues
+		case l.Floor != "" || a.Loses():
+			c |= ConsentLoss
+		}
+	}
+	if c == 0 && a.Loses() {
+		c = ConsentLoss
+	}
+	if a.Order != nil && a.Order.Refusal != nil {
+		c |= ConsentDisorder
+	}
+	return c
+}
 
 // AddUnread counts messages that a group would lose.
 func (a *Assessment) AddUnread(group string, messages int64) {
@@ -147,7 +173,7 @@ func (a *Assessment) AddUnread(group string, messages int64) {
 	a.Unread[group] += messages
 }
 
-// Add adds the costs at another broker group. It does not change Guarded.
+// Add adds the costs at another broker group. It does not change Guarded and Typed.
 func (a *Assessment) Add(other *Assessment) {
 	known := make(map[LoweredLimit]bool, len(a.Lowered))
 	for _, l := range a.Lowered {
@@ -162,6 +188,7 @@ func (a *Assessment) Add(other *Assessment) {
 		a.AddUnread(group, n)
 	}
 	a.Transactions += other.Transactions
+	a.Needs |= other.Needs
 	a.Stalls.add(&other.Stalls)
 }
 

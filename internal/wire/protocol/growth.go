@@ -28,7 +28,7 @@ const (
 	MaxGrownQueues = 2048
 )
 
-// ErrWouldReorder is the cause for which a broker refuses to move the keys of an ordered topic without ForceField.
+// ErrWouldReorder is the cause for which a broker refuses to move the keys of an ordered topic without ConsentDisorder.
 const ErrWouldReorder Cause = "the change could put messages out of order"
 
 // GrowthPhase is how far a GrowthStep has come.
@@ -192,7 +192,7 @@ func (r *TopicRouteData) FirstQueues() int32 {
 type OrderVerdict struct {
 	// Grows has the topics whose order the brokers keep through the change.
 	Grows []string `json:"grows,omitempty"`
-	// Refusal says why the change needs ForceField, and what is safe instead. It is nil if the change is accepted.
+	// Refusal says why the change needs ConsentDisorder, and what is safe instead. It is nil if the change is accepted.
 	Refusal *Phrase `json:"refusal,omitempty"`
 }
 

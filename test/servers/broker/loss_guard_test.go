@@ -190,6 +190,9 @@ func testRemovedQueuesStayReadable(t *testing.T) {
 	r.Probe().Offsets.Commit(topic, group, 3, 0)
 	define(2, 4, false)
 	want("producers would write to queues that nobody can read", 4, 4, "")
+	fewer := ext{"readQueueNums": 2, "writeQueueNums": 2, protocol.ForceField: true, protocol.ConsentField: "loss,disorder"}
+	r.success(protocol.UpdateAndCreateTopic, topicExt(topic, fewer))
+	want("consent to other harm", 4, 2, "2")
 	define(2, 2, true)
 	want("forced", 2, 2, "")
 	define(4, 4, false)

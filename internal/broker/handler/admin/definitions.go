@@ -101,7 +101,7 @@ func (h *DefinitionHandler) Apply(x *remoting.Exchange) (*remoting.Command, erro
 	if faults := h.check(x, &d, values); len(faults) > 0 {
 		return handler.JSON(protocol.DefinitionFaults{Faults: faults[:min(len(faults), maxFaults)]}), nil
 	}
-	request := settingsRequest(values, isForced(x))
+	request := settingsRequest(values, consentOf(x))
 	request.Command = "goddard cluster apply FILE"
 	for _, t := range d.Topics {
 		if len(t.Brokers) > 0 {
@@ -157,7 +157,7 @@ func (h *DefinitionHandler) check(x *remoting.Exchange, d *protocol.Definitions,
 		}
 	}
 	own := h.Topics.Config.Load().Identity.Name
-	request := &lossguard.Request{Forced: isForced(x)}
+	request := &lossguard.Request{Consent: consentOf(x)}
 	for _, t := range d.Topics {
 		c := t.Config
 		err := cmp.Or(protocol.CheckTopic(c.TopicName), checkFilterType(c))

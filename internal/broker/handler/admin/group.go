@@ -90,7 +90,7 @@ func (h *GroupHandler) UpdateList(x *remoting.Exchange) (*remoting.Command, erro
 
 // guarded returns a change of groups that must pass the guard.
 func (h *GroupHandler) guarded(x *remoting.Exchange, change scoped, list ...*group.Config) scoped {
-	request := &lossguard.Request{Forced: isForced(x)}
+	request := &lossguard.Request{Consent: consentOf(x)}
 	for _, c := range list {
 		request.Groups = append(request.Groups, protocol.ProposeGroup(c, false))
 	}

@@ -22,7 +22,7 @@ import (
 )
 
 // PreviewChange returns the handler of protocol.PreviewChange.
-func PreviewChange(guard *lossguard.Guard, stalls *stallcheck.Checker) router.HandlerFunc {
+func PreviewChange(guard *lossguard.Guard, stalls *stallcheck.Checker, identities Identities) router.HandlerFunc {
 	return func(x *remoting.Exchange) (*remoting.Command, error) {
 		var change protocol.ProposedChange
 		if err := handler.DecodeBody(x, &change); err != nil {
@@ -38,11 +38,16 @@ func PreviewChange(guard *lossguard.Guard, stalls *stallcheck.Checker) router.Ha
 		if change.Order {
 			costs.Order = guard.JudgeOrder(x.Context(), &change, nil, false)
 		}
+		costs.IDs = identities.of(change.Identify)
+		costs.Typed = true
+		if costs.Guarded {
+			costs.Needs = costs.Harms()
+		}
 		return handler.JSON(costs), nil
 	}
 }
 
-func isForced(x *remoting.Exchange) bool { return x.Request.Fields.Text(protocol.ForceField) == "true" }
+func consentOf(x *remoting.Exchange) protocol.Consent { return protocol.ConsentIn(x.Request.Fields) }
 
 // guarded returns a change that must pass the guard before it is decided or executed. own is the request as this broker
 // executes it, and shared as it is decided for the cluster, or with all false for some broker groups.
@@ -88,8 +93,8 @@ func always(r *lossguard.Request) func(bool) *lossguard.Request {
 }
 
 // settingsRequest returns the request that gives settings new values.
-func settingsRequest(values []config.KV, forced bool) *lossguard.Request {
-	r := &lossguard.Request{Forced: forced}
+func settingsRequest(values []config.KV, consent protocol.Consent) *lossguard.Request {
+	r := &lossguard.Request{Consent: consent}
 	r.Settings = make(map[string]string, len(values))
 	for _, kv := range values {
 		r.Settings[kv.Key] = kv.Value
@@ -115,7 +120,7 @@ func (h *SettingsHandler) serveGuarded(
 // Reload changes the settings that differ after the configuration was loaded again. If the new limits are refused, the
 // other settings still change.
 func (h *SettingsHandler) Reload(changes []config.KV) error {
-	verdict, refusal := h.Guard.Check(settingsRequest(changes, false))
+	verdict, refusal := h.Guard.Check(settingsRequest(changes, 0))
 	if refusal != nil {
 		others := slices.DeleteFunc(slices.Clone(changes), func(kv config.KV) bool { return lossguard.IsLimit(kv.Key) })
 		return errors.Join(refusal, h.Change(others, "local"))

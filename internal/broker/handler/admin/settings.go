@@ -136,7 +136,7 @@ func (h *SettingsHandler) Update(x *remoting.Exchange) (*remoting.Command, error
 		execute:        func() (*remoting.Command, error) { return h.execute(x, properties, false) },
 		executeDecided: func() (*remoting.Command, error) { return h.execute(x, properties, true) },
 	}
-	request := settingsRequest(values, isForced(x))
+	request := settingsRequest(values, consentOf(x))
 	return h.serveGuarded(x, change, request, always(request))
 }
 

@@ -65,7 +65,7 @@ func (h *SettingsHandler) Unset(x *remoting.Exchange) (*remoting.Command, error)
 
 // unsetRequest returns the request that unsets settings. Those that are in remaining get their values from there.
 func unsetRequest(x *remoting.Exchange, keys []string, remaining map[string]string) *lossguard.Request {
-	r := settingsRequest(nil, isForced(x))
+	r := settingsRequest(nil, consentOf(x))
 	for _, key := range keys {
 		if value, found := remaining[key]; found {
 			r.Settings[key] = value

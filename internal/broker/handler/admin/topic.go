@@ -76,7 +76,7 @@ func (h *TopicHandler) Update(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, err
 	}
 	h.Queues.Complete(c, isDeliberate(x))
-	request := &lossguard.Request{Forced: isForced(x)}
+	request := &lossguard.Request{Consent: consentOf(x)}
 	request.Topics = []protocol.ProposedTopic{protocol.ProposeTopic(c, false)}
 	request.Topics[0].Attributes = changes
 	if text := x.Request.Fields.Text(protocol.SettleField); text != "" {
@@ -94,7 +94,7 @@ func (h *TopicHandler) Update(x *remoting.Exchange) (*remoting.Command, error) {
 		if req.New {
 			return h.createLocally(c, request.Changes(c.TopicName, changes))
 		}
-		_, err := h.Topics.Update(h.Queues.Keep(h.current(c.TopicName), c, request.Changes(c.TopicName, changes), request.Forced))
+		_, err := h.Topics.Update(h.Queues.Keep(h.current(c.TopicName), c, request.Changes(c.TopicName, changes), request.Consent))
 		if err == nil {
 			h.Queues.Settle(c.TopicName)
 		}
@@ -105,10 +105,10 @@ func (h *TopicHandler) Update(x *remoting.Exchange) (*remoting.Command, error) {
 	return h.Sharing.serve(x, guarded(h.Guard, change, request, always(request)))
 }
 
-// isDeliberate reports whether a request is forced, or comes from one of Goddard's tools. These read a topic's settings
+// isDeliberate reports whether a request has consent, or comes from one of Goddard's tools. These read a topic's settings
 // before they change some of them. rocketmq-client-go reports a version of RocketMQ 4.
 func isDeliberate(x *remoting.Exchange) bool {
-	return isForced(x) || (x.Request.Language == remoting.LanguageGo && x.Request.Version >= protocol.V5_0_0)
+	return consentOf(x) != 0 || (x.Request.Language == remoting.LanguageGo && x.Request.Version >= protocol.V5_0_0)
 }
 
 // SetNumbers serves protocol.SetQueueNumbers.
@@ -135,7 +135,7 @@ func (h *TopicHandler) current(name string) *protocol.TopicConfig {
 func (h *TopicHandler) preview(
 	before, c *protocol.TopicConfig, changes topic.Changes, r *lossguard.Request,
 ) (*protocol.TopicConfig, error) {
-	c, changes = h.Queues.Keep(before, c, r.Changes(c.TopicName, changes), r.Forced)
+	c, changes = h.Queues.Keep(before, c, r.Changes(c.TopicName, changes), r.Consent)
 	return h.Topics.Preview(before, c, changes)
 }
 
@@ -187,7 +187,7 @@ func (h *TopicHandler) UpdateList(x *remoting.Exchange) (*remoting.Command, erro
 			return nil, err
 		}
 	}
-	request := &lossguard.Request{Forced: isForced(x)}
+	request := &lossguard.Request{Consent: consentOf(x)}
 	for _, c := range req.TopicConfigList {
 		h.Queues.Complete(c, isDeliberate(x))
 		request.Topics = append(request.Topics, protocol.ProposeTopic(c, false))
@@ -203,7 +203,7 @@ func (h *TopicHandler) updateList(list []*protocol.TopicConfig, r *lossguard.Req
 	kept := make([]*protocol.TopicConfig, len(list))
 	names := make([]string, len(list))
 	for i, c := range list {
-		next, changes := h.Queues.Keep(h.current(c.TopicName), c, r.Changes(c.TopicName, c.Attributes), r.Forced)
+		next, changes := h.Queues.Keep(h.current(c.TopicName), c, r.Changes(c.TopicName, c.Attributes), r.Consent)
 		kept[i] = next.Clone()
 		kept[i].Attributes = changes
 		names[i] = c.TopicName

@@ -8,6 +8,8 @@ type Kind string
 
 // The kinds of facts. Each comment names the fields of the Key that the kind uses, and the value.
 const (
+	// Identity has the random id of Topic or of Group, by which the token of a plan recognizes it.
+	Identity Kind = "identity"
 	// Abandoned says that Group has stopped reading Topic. The value is empty.
 	Abandoned Kind = "abandoned"
 )

@@ -6,10 +6,10 @@
 // A limit is a time or a size beyond which the broker removes messages, see Limits. A change is lossy if it lowers a
 // limit so far that unread messages or undecided transactions are beyond it, or below its floor (floors.go).
 // The package has four parts:
-//   - Guard assesses a change (assess.go), and refuses a lossy one unless it is forced (guard.go). A change for several
+//   - Guard assesses a change (assess.go), and refuses a lossy one without protocol.Consent (guard.go). A change for several
 //     broker groups is decided by one broker, which asks the masters of the others (peers.go).
 //   - Guard also decides which change of an ordered topic begins a growth (package growth). It refuses the others that
-//     move keys, unless they are forced, or the topic is idle and consumed (order.go).
+//     move keys, unless they have consent to that, or the topic is idle and consumed (order.go).
 //   - Queues turns a request for fewer queues into two steps. Producers lose the queues at once, and consumers when
 //     they have read them. The attribute attr.ReadQueuesTarget is the only state, so it survives a failover.
 //   - Delay covers the limits that were lowered while the broker did not run, when there was nobody to refuse.

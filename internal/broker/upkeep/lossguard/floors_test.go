@@ -27,7 +27,7 @@ func (m *master) wantRefusal(change protocol.ProposedChange, want string) {
 	if errors.Is(err, protocol.ErrWouldLose) != (want != "") || !strings.Contains(fmt.Sprint(err), want) {
 		m.Errorf("got %v, want the refusal %q", err, want)
 	}
-	_, err = guard.Check(&Request{ProposedChange: change, Forced: true})
+	_, err = guard.Check(&Request{ProposedChange: change, Consent: protocol.ConsentLoss})
 	m.Must(err)
 	m.refuses = false
 	_, err = guard.Check(&Request{ProposedChange: change})

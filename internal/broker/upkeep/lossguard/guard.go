@@ -67,7 +67,7 @@ func New(d Deps) *Guard { return &Guard{d: d} }
 // Request is a change that somebody asks for.
 type Request struct {
 	protocol.ProposedChange
-	Forced bool
+	Consent protocol.Consent
 	// Unsets has the keys in a request to unset settings, also those that get a shared value.
 	Unsets []string
 	// Command is the command that repeats the request, without the flag --force. If it is "", it follows from the change.
@@ -110,7 +110,11 @@ func (g *Guard) CheckGroups(ctx context.Context, r *Request, groups []string, al
 // judge refuses a request or lets it pass. unknown says for each silent broker group why it was not assessed. only is
 // the broker group that the request is limited to, or "".
 func (g *Guard) judge(r *Request, costs *protocol.Assessment, unknown []string, only string) (Verdict, error) {
-	if r.Forced || !costs.Guarded || (!costs.NeedsForce() && len(unknown) == 0) {
+	needed := costs.Harms()
+	if len(unknown) > 0 {
+		needed |= protocol.ConsentUncounted
+	}
+	if !costs.Guarded || r.Consent.Covers(needed) {
 		return Verdict{g, costs}, nil
 	}
 	reasons := unknown

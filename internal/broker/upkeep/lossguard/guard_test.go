@@ -312,7 +312,12 @@ func TestCheck(t *testing.T) {
 		"nothing is lost": {
 			request: Request{ProposedChange: update("orders", "+reserve.time=48")}, want: "passes", log: []string{"no unread message"},
 		},
-		"forced": {request: Request{ProposedChange: lossy, Forced: true}, want: "passes", log: []string{removes}},
+		"forced":              {request: Request{ProposedChange: lossy, Consent: protocol.ConsentAll}, want: "passes", log: []string{removes}},
+		"consent to the loss": {request: Request{ProposedChange: lossy, Consent: protocol.ConsentLoss}, want: "passes", log: []string{removes}},
+		"consent to other harm": {
+			request: Request{ProposedChange: several, Consent: protocol.ConsentDisorder},
+			want:    "goddard topic update orders --read-queues 1 --broker a --force",
+		},
 		"the guard is off": {
 			request: Request{ProposedChange: lossy}, arrange: func(m *master) { m.refuses = false }, want: "passes", log: []string{removes},
 		},

@@ -36,7 +36,7 @@ var stopProducers = protocol.Say("stop the producers, wait until the groups have
 func (g *Guard) CheckOrder(ctx context.Context, r *Request, groups []string, all bool) error {
 	verdict := g.JudgeOrder(ctx, &r.ProposedChange, groups, all)
 	r.growing = verdict.Grows
-	if verdict.Refusal == nil || r.Forced {
+	if verdict.Refusal == nil || r.Consent.Covers(protocol.ConsentDisorder) {
 		return nil
 	}
 	return protocol.Errorf(protocol.SystemError, "%s: %s. Otherwise the change must be forced",

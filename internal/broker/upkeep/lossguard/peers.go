@@ -71,7 +71,7 @@ func (g *Guard) assessGroups(
 		}
 		if errs[i] == nil {
 			costs.Add(answers[i])
-			costs.Guarded = costs.Guarded || (answers[i].Guarded && answers[i].NeedsForce())
+			costs.Guarded = costs.Guarded || (answers[i].Guarded && answers[i].Harms() != 0)
 			continue
 		}
 		p, err := g.plan(change, name, g.d.Peers.topicsOf(name))

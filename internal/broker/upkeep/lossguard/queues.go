@@ -86,14 +86,14 @@ func mayKeepQueues(before, next *protocol.TopicConfig) bool {
 // Keep returns the settings and the changes of attributes to apply instead of those in a request. before is nil for a
 // new topic. It does not modify its arguments.
 func (q *Queues) Keep(
-	before, next *protocol.TopicConfig, changes topic.Changes, forced bool,
+	before, next *protocol.TopicConfig, changes topic.Changes, consent protocol.Consent,
 ) (*protocol.TopicConfig, topic.Changes) {
 	if before == nil {
 		return next, changes
 	}
 	const set, remove = "+" + attr.ReadQueuesTarget, "-" + attr.ReadQueuesTarget
 	_, closing := before.Attributes[attr.ReadQueuesTarget]
-	keep := !forced && q.d.Refuses() && mayKeepQueues(before, next)
+	keep := !consent.Covers(protocol.ConsentHiddenQueues) && q.d.Refuses() && mayKeepQueues(before, next)
 	resized := next.ReadQueueNums != before.ReadQueueNums || next.WriteQueueNums != before.WriteQueueNums
 	if !keep && !(closing && resized) {
 		return next, changes

@@ -38,25 +38,27 @@ func TestKeep(t *testing.T) {
 		before      *protocol.TopicConfig
 		read, write int32
 		change      string // is a change of an attribute in the request
-		forced, off bool
+		consent     protocol.Consent
+		off         bool
 		want        string // has the readable queues, and the changes of attributes
 	}{
 		"a new topic":                {read: 2, write: 2, want: "2 map[]"},
 		"more queues":                {before: open, read: 8, write: 8, want: "8 map[]"},
 		"fewer queues":               {before: open, read: 2, write: 2, change: "+trace=true", want: "4 map[+" + key + ":2 +trace:true]"},
-		"forced":                     {before: open, read: 2, write: 2, forced: true, want: "2 map[]"},
+		"forced":                     {before: open, read: 2, write: 2, consent: protocol.ConsentHiddenQueues, want: "2 map[]"},
+		"consent to other harm":      {before: open, read: 2, write: 2, consent: ^protocol.ConsentHiddenQueues, want: "4 map[+" + key + ":2]"},
 		"the guard is off":           {before: open, read: 2, write: 2, off: true, want: "2 map[]"},
 		"the queues are written":     {before: open, read: 2, write: 4, want: "2 map[]"},
 		"closing, and no new number": {before: closing, read: 4, write: 1, want: "4 map[]"},
 		"closing, and a new target":  {before: closing, read: 2, write: 2, change: "-" + key, want: "4 map[+" + key + ":2]"},
 		"closing, and opened again":  {before: closing, read: 4, write: 4, change: "+" + closingToOne, want: "4 map[-" + key + ":]"},
-		"closing, and then forced":   {before: closing, read: 1, write: 1, forced: true, want: "1 map[-" + key + ":]"},
+		"closing, and then forced":   {before: closing, read: 1, write: 1, consent: protocol.ConsentHiddenQueues, want: "1 map[-" + key + ":]"},
 	} {
 		q := NewQueues(QueuesDeps{Refuses: func() bool { return !row.off }})
 		next := brokerparts.TopicConfig("orders", row.read, row.write)
 		changes := topic.Changes(brokerparts.Pairs(strings.Fields(row.change)...))
 		request := fmt.Sprint(next, changes)
-		kept, own := q.Keep(row.before, next, changes, row.forced)
+		kept, own := q.Keep(row.before, next, changes, row.consent)
 		if got := fmt.Sprint(kept.ReadQueueNums, own); got != row.want || kept.WriteQueueNums != row.write {
 			t.Errorf("%s: got %s and %d queues for writing, want %s", situation, got, kept.WriteQueueNums, row.want)
 		}
