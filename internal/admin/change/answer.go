@@ -9,6 +9,7 @@ import (
 	"hash/fnv"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
 )
@@ -53,6 +54,14 @@ func ParseAnswer(text string) (Answer, error) {
 		data = data[keySize+size:]
 	}
 	return Answer{seen: seen}, nil
+}
+
+const clockMark = "clock"
+
+// Clock returns what the answered plan has passed to Plan.MarkClock. Counted from there, a time means the same again.
+func (a Answer) Clock() (now time.Time, found bool) {
+	ns, found := a.seen[keyOf(clockMark)]
+	return time.Unix(0, ns), found
 }
 
 // marks holds the numbers of a plan, by the hash of their names. The hash keeps a token short enough for a URL.

@@ -14,10 +14,10 @@
 // The requests of a change carry only the protocol.Consent that its plan has shown. So a yes to disorder hides no queue.
 // A token holds only for the same subject, the same content (Plan.Bind) and the same objects (OfTopics, OfGroup).
 //
-// A token holds the counts and the positions of its plan, so no server keeps a plan. With a token, Make plans the change
-// again, but stops at the earlier positions: a reset skips no newer message, and a purge removes none. A deletion has no
-// such position. If it would now lose more, the user has to answer the new plan. If new messages are the cause, that
-// plan says so, and its token also covers the messages that arrive later.
+// A token holds the figures, the positions and the clock of its plan, so no server keeps a plan. With a token, Make plans
+// the change again, but stops at the earlier positions: a reset skips no newer message, and a purge removes none. If a
+// figure would still be higher than announced, the user has to answer the new plan. If traffic is the cause, that plan
+// says which figures grow, and its token also covers their further growth.
 //
 // A token grants no right. It is not signed, because whoever may send it may also answer Yes.
 package change

@@ -34,18 +34,21 @@ type Item struct {
 	// IgnoresFilter is true if the count includes messages that the group's filter passes over. Brokers know a filter
 	// only while the group has members.
 	IgnoresFilter bool
-	Text          safety.Text
+	// Grows is true if traffic still raises the count. An answer to the plan accepts that.
+	Grows bool
+	Text  safety.Text
 }
 
-// name identifies an item in all plans of a change.
-func (i *Item) name() string { return "lost " + string(i.Kind) + " " + i.Group + " " + i.Topic }
-
-// Sentence returns the text of an item, with a remark if the count ignores a filter.
+// Sentence returns the text of an item, with remarks if the count ignores a filter, or grows.
 func (i *Item) Sentence() safety.Text {
+	text := i.Text
 	if i.IgnoresFilter {
-		return safety.Say("%s (counted without the group's filter)", i.Text)
+		text = safety.Say("%s (counted without the group's filter)", text)
 	}
-	return i.Text
+	if i.Grows {
+		text = safety.Say("%s (still growing)", text)
+	}
+	return text
 }
 
 // Unnamed returns an item that stands for groups or topics whose names are not shown.

@@ -31,18 +31,15 @@ type Move struct {
 	Offsets *groupadmin.OffsetPlan
 }
 
-// Subject implements Change. It leaves out the time of a reset, because the token has the offsets.
-func (c *Move) Subject() string {
-	subject := fmt.Sprintf("move group %s in %s", c.Group, c.Topic)
-	switch {
-	case c.Skip != nil && c.Skip.Offset != nil:
-		return fmt.Sprintf("%s past %v@%d", subject, c.Skip.Queue, *c.Skip.Offset)
-	case c.To != nil && !c.To.AsOf.IsZero():
-		return subject + " to an earlier position"
-	case c.To != nil:
-		return fmt.Sprintf("%s to the end: %t, to a time: %t", subject, c.To.Latest, !c.To.At.IsZero())
+// Subject implements Change.
+func (c *Move) Subject() string { return fmt.Sprintf("move group %s in %s", c.Group, c.Topic) }
+
+// bind makes the token hold only for this way to move the group.
+func (c *Move) bind(p *Plan) {
+	p.Bind(c.Queue, c.SkipAll, c.Skip, c.Source, c.Topics)
+	if to := c.To; to != nil {
+		p.Bind(to.At.UnixMilli(), to.AsOf.UnixMilli(), to.Latest, to.Offset)
 	}
-	return subject
 }
 
 // BoundGroup implements OfGroup.
@@ -64,6 +61,7 @@ func (c *Move) Execute(ctx context.Context, p *Plan) ([]admin.Broker, error) {
 // Describe implements Change.
 func (c *Move) Describe(ctx context.Context, p *Plan) (err error) {
 	a, t := p.Admin, p.Target
+	c.bind(p)
 	switch {
 	case c.Skip != nil && c.Offsets != nil && !p.Outdated: // The first plan has chosen the messages.
 	case c.Skip != nil:
@@ -109,10 +107,11 @@ func (c *Move) confine(ctx context.Context, p *Plan) error {
 // describeCounts adds the messages that are skipped or consumed again.
 func (c *Move) describeCounts(ctx context.Context, p *Plan) {
 	skipped, again := map[string]int64{}, map[string]int64{}
-	var retries, letters int64
+	var retries, letters, repeats int64
 	for i := range c.Offsets.Changes {
 		one := &c.Offsets.Changes[i]
 		again[one.Topic] += one.Again()
+		repeats += one.Again()
 		switch {
 		case one.DeadLetter():
 			letters += one.Skipped()
@@ -121,6 +120,11 @@ func (c *Move) describeCounts(ctx context.Context, p *Plan) {
 		default:
 			skipped[one.Topic] += one.Skipped()
 		}
+	}
+	p.source("consumed", repeats) // The new offsets are fixed, so only the progress of the group changes this number.
+	p.ifGrowing = safety.Say("the group is still consuming, and what it consumes until the change is made comes again too")
+	if c.Source != "" && len(c.Topics) == 0 {
+		p.BindTopics(ctx, admin.SortedKeys(again)...)
 	}
 	filtered := map[string]bool{}
 	if progress, _ := groupadmin.Backlog(ctx, p.Admin, p.Target.Around(c.Topic), c.Group, 1); progress != nil {

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/safety"
@@ -30,10 +31,13 @@ type Plan struct {
 	Admin  *admin.Conn
 	Target admin.Target
 
-	// Lost is what the user must confirm. Effects has the counts that are neither lost nor unaffected.
+	// Lost is what the user must confirm. Effects has the counts that are neither lost nor unaffected. An answer covers
+	// no higher count in either.
 	Lost, Stays, Effects []Item
 	Warnings             safety.Warnings
-	// Sending is true if the plan warns that its losses still grow.
+	// Asks says who is asked, even if the plan names no loss.
+	Asks Asking
+	// Sending is true if the plan warns that some of its figures still grow, see Item.Grows.
 	Sending bool
 	// Outdated is true if the answer was given to another change, to other content, or to an earlier object of the same name.
 	Outdated bool
@@ -48,6 +52,16 @@ type Plan struct {
 	confirmed bool
 }
 
+// Asking says who has to answer a plan, whatever it loses.
+type Asking int
+
+// Values of Asking.
+const (
+	AskIfHarmful Asking = iota // nobody
+	AskPerson                  // a person, while a script goes on
+	AskAlways                  // everybody
+)
+
 // Growing is the kind of the warning of a plan with Sending.
 const Growing safety.Kind = "sending"
 
@@ -58,7 +72,7 @@ var needAnswer = []safety.Kind{
 
 // worthQuestion has further kinds of warnings about which a person is asked. They do not stop a script.
 var worthQuestion = []safety.Kind{
-	safety.InUse, safety.Retention, safety.LiteExpiry, safety.Transactions, safety.Sends, safety.Stall,
+	safety.InUse, safety.Retention, safety.LiteExpiry, safety.Transactions, safety.Sends, safety.Stall, safety.History,
 }
 
 // Make returns the plan of a change.
@@ -99,6 +113,7 @@ func (p *Plan) describe(ctx context.Context) error {
 		return err
 	}
 	p.Lost = shortened(p.Lost)
+	p.Effects = shortened(p.Effects)
 	p.review()
 	return nil
 }
@@ -117,23 +132,7 @@ func (p *Plan) Bind(content ...any) {
 
 // review compares the plan with the answered one, and completes the marks.
 func (p *Plan) review() {
-	_, wasSending := p.Earlier(string(Growing))
-	allowance := int64(0)
-	if wasSending {
-		allowance = p.growth
-	}
-	exceeds := false
-	for i := range p.Lost {
-		item := &p.Lost[i]
-		announced, _ := p.Earlier(item.name())
-		exceeds = exceeds || item.Count-allowance > announced
-		p.Mark(item.name(), item.Count)
-	}
-	if wasSending || (exceeds && p.growth > 0) {
-		p.Sending = true
-		p.Mark(string(Growing), 0)
-		p.Warn(Growing, p.ifGrowing)
-	}
+	exceeds := !p.reviewFigures()
 	for _, w := range p.Warnings {
 		if slices.Contains(needAnswer, w.Kind) {
 			name := "warning " + string(w.Kind)
@@ -142,6 +141,7 @@ func (p *Plan) review() {
 			p.Mark(name, 0)
 		}
 	}
+	exceeds = exceeds || (p.Asks == AskAlways && !p.Repeats())
 	p.needs |= p.Warnings.Consent()
 	shown, _ := p.Earlier("consent")
 	exceeds = exceeds || !protocol.Consent(shown).Covers(p.needs)
@@ -191,21 +191,15 @@ func (p *Plan) Earlier(name string) (value int64, found bool) {
 // Repeats reports whether the user has answered an earlier plan of this change.
 func (p *Plan) Repeats() bool { return p.answer.seen != nil }
 
-// source marks a number that grows with each new message that the change would lose, such as the end of a queue.
-func (p *Plan) source(name string, value int64) {
-	name = "source " + name
-	if earlier, found := p.Earlier(name); found && value > earlier {
-		p.growth += value - earlier
-	}
-	p.Mark(name, value)
-}
+// MarkClock stores in the token the moment from which the times of the change were counted, such as "3m". See Answer.Clock.
+func (p *Plan) MarkClock(now time.Time) { p.Mark(clockMark, now.UnixNano()) }
 
 // Token returns the text with which a user accepts the plan, see ParseAnswer.
 func (p *Plan) Token() string { return p.marks.token() }
 
 // NeedsAnswer reports whether the change loses something, or could not be checked.
 func (p *Plan) NeedsAnswer() bool {
-	return len(p.Lost) > 0 || p.needs != 0 || p.Warnings.First(needAnswer...) != nil
+	return p.Asks == AskAlways || len(p.Lost) > 0 || p.needs != 0 || p.Warnings.First(needAnswer...) != nil
 }
 
 // WorthQuestion reports whether a person who has not answered yet should be asked.
@@ -214,7 +208,7 @@ func (p *Plan) WorthQuestion() bool {
 		return !p.confirmed
 	}
 	movesMessages := slices.ContainsFunc(p.Effects, func(item Item) bool { return item.Kind == Again || item.Kind == DeadLetters })
-	return p.NeedsAnswer() || movesMessages || p.Warnings.First(worthQuestion...) != nil
+	return p.NeedsAnswer() || p.Asks == AskPerson || movesMessages || p.Warnings.First(worthQuestion...) != nil
 }
 
 // Accept replaces the plan with a new one, for a user who has accepted it. Check then tells whether the answer still holds.
@@ -279,7 +273,7 @@ func (e *UnconfirmedError) Error() string {
 		}
 	}
 	if len(reasons) == 0 {
-		return "nothing was changed, because the confirmation belongs to another change"
+		return "nothing was changed, because the answer does not cover the present plan"
 	}
 	return "nothing was changed: " + strings.Join(reasons, "; ")
 }

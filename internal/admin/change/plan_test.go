@@ -21,6 +21,8 @@ type backlog struct {
 	name     string
 	end      int64
 	unread   map[string]int64
+	stored   bool // is true if the plan counts the stored messages
+	timed    int64
 	unknown  error
 	settings map[string]string
 	needs    protocol.Consent
@@ -34,6 +36,10 @@ func (b *backlog) Describe(_ context.Context, p *Plan) error {
 	for _, group := range admin.SortedKeys(b.unread) {
 		p.Lose(unreadOf(group, b.unread[group]))
 	}
+	if b.stored {
+		p.Cause(Item{Kind: Stored, Count: b.end})
+	}
+	p.Lose(LostTimed(b.timed))
 	p.source("queues", b.end)
 	p.doubt(b.unknown)
 	p.Bind(b.settings)
@@ -153,6 +159,25 @@ func TestPlanThatWarnsOfProducersCoversOnlyTheirMessages(t *testing.T) {
 	b.unread["a"] += 90
 	if _, made := b.try(t, p.Token()); made {
 		t.Error("the answer covers a rewind, too")
+	}
+}
+
+func TestAnswerCoversOnlyTheFiguresThatWereSaidToGrow(t *testing.T) {
+	t.Parallel()
+	b := &backlog{end: 1, stored: true, timed: 1, unread: map[string]int64{"a": 0}}
+	first, _ := b.try(t, "")
+	b.end += 500 // The group keeps up.
+	second, made := b.try(t, first.Token())
+	if made || !second.Effects[0].Grows || second.Lost[0].Grows {
+		t.Fatalf("made: %t, with the losses %+v and the effects %+v", made, second.Lost, second.Effects)
+	}
+	b.send(3)
+	if _, made := b.try(t, second.Token()); !made {
+		t.Error("further messages need a third answer")
+	}
+	b.timed++
+	if _, made := b.try(t, second.Token()); made {
+		t.Error("the answer covers more timed messages, too")
 	}
 }
 

@@ -21,14 +21,19 @@ type Purge struct {
 	Before *time.Time
 	// Resume selects the rest of a failed purge instead.
 	Resume []topicadmin.PurgeCutOff
+	// Asks is Plan.Asks if any message is removed.
+	Asks Asking
 
 	// Parts has the planned parts. Execute replaces them with those that are done.
 	Parts topicadmin.Purges
 }
 
-// Subject implements Change. It leaves out the time, because the token has the positions.
+// Subject implements Change.
 func (c *Purge) Subject() string {
-	return fmt.Sprintf("purge topic %s, all: %t", c.Topic, c.Before == nil)
+	if c.Before != nil {
+		return fmt.Sprintf("purge topic %s before %d", c.Topic, c.Before.UnixMilli())
+	}
+	return fmt.Sprintf("purge topic %s up to %v", c.Topic, c.Resume)
 }
 
 // BoundTopics implements OfTopics.
@@ -60,6 +65,7 @@ func (c *Purge) Describe(ctx context.Context, p *Plan) (err error) {
 	p.Cause(Item{Kind: Stored, Count: removed, Text: safety.Say("stored messages that are deleted: %d", removed)})
 	p.Keep(Item{Kind: Stored, Count: kept, Text: safety.Say("stored messages that stay: %d", kept)})
 	if removed > 0 {
+		p.Asks = c.Asks
 		if err := c.describeUnread(ctx, p, removed); err != nil {
 			return err
 		}

@@ -44,7 +44,12 @@ type queue struct {
 }
 
 // Subject implements change.Change.
-func (r *Replay) Subject() string { return fmt.Sprintf("replay group %s in %s", r.Group, r.Topic) }
+func (r *Replay) Subject() string {
+	return fmt.Sprintf("replay group %s in %s from %d until %d at %s", r.Group, r.Topic, r.From.UnixMilli(), r.Until.UnixMilli(), r.Next)
+}
+
+// BoundGroup implements change.OfGroup.
+func (r *Replay) BoundGroup() string { return r.Group }
 
 func (r *Replay) request() *protocol.HistoryHeader {
 	return &protocol.HistoryHeader{Group: r.Group, Topic: r.Topic, From: r.From.UnixMilli(), Until: r.Until.UnixMilli()}
@@ -80,6 +85,7 @@ func (r *Replay) Describe(ctx context.Context, p *change.Plan) error {
 		}
 	}
 	slices.SortFunc(r.Spans, func(a, b topicadmin.QueueSpan) int { return startOf(&a).compare(startOf(&b)) })
+	r.confine(ctx, p)
 	r.describeCounts(p)
 	r.describeGaps(p, queues)
 	if len(p.Admin.Absent(p.Target)) > 0 { // The plan says that their history is missing.

@@ -38,6 +38,7 @@ type Call struct {
 	Memory   *budget.Reservation // of the request
 	Reads    *ReadMemory         // manages the field Memory while the call reads messages
 	Zone     *time.Location
+	Clock    time.Time // from which the times in the parameters are counted; zero if the operation has none
 	Lang     string
 	ForPage  bool     // the result is shown as a page, and is no response of the API
 	Partly   bool     // see Operation

@@ -35,10 +35,15 @@ func (o *Operation) Decode(w http.ResponseWriter, r *http.Request, now time.Time
 	if err != nil {
 		return nil, err
 	}
-	if err := o.complete(in.Elem(), r, values, now); err != nil {
+	if err := o.complete(in.Elem(), r, values, clockOf(in.Interface(), values, now)); err != nil {
 		return nil, err
 	}
 	return in.Interface(), nil
+}
+
+// hasTimes reports whether a parameter of the operation is a time.
+func (o *Operation) hasTimes() bool {
+	return slices.ContainsFunc(o.Parameters(), func(f Parameter) bool { return f.Type == reflect.TypeFor[time.Time]() })
 }
 
 // complete stores the parameters that are texts in the struct in, and checks all. r is needed only for wildcards in the path.

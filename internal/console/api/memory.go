@@ -179,5 +179,10 @@ func (c *Call) DecodeWithinBudget(w *MeteredWriter, r *http.Request, o *Operatio
 	}
 	w.conn.Await()
 	defer w.conn.EndAwait()
-	return o.Decode(w.ResponseWriter, r, c.Now().In(c.Zone))
+	now := c.Now().In(c.Zone)
+	in, err := o.Decode(w.ResponseWriter, r, now)
+	if o.hasTimes() {
+		c.Clock = clockOf(in, nil, now)
+	}
+	return in, err
 }

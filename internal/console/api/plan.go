@@ -4,11 +4,14 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"net/http"
+	"net/url"
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/change"
@@ -28,7 +31,21 @@ func (in Confirming) IsDryRun() bool { return in.DryRun }
 // Confirmable is implemented by the parameters that embed Confirming.
 type Confirmable interface{ IsDryRun() bool }
 
+func (in Confirming) answer() string { return in.Confirm }
+
 func (in *Confirming) askForPlan() { in.DryRun = true }
+
+// clockOf returns the moment from which the times in some parameters are counted, such as "3m". That is now, unless
+// they have the token of a plan: the times must then mean what they have meant in the plan.
+func clockOf(in any, values url.Values, now time.Time) time.Time {
+	if confirming, ok := in.(interface{ answer() string }); ok {
+		answer, _ := change.ParseAnswer(cmp.Or(confirming.answer(), values.Get("confirm"))) // Approve reports an invalid one.
+		if planned, found := answer.Clock(); found {
+			return planned.In(now.Location())
+		}
+	}
+	return now
+}
 
 // PlansPrefix precedes the path of a change in a request for its plan. Unlike with the parameter dryRun, a server that
 // has no plans refuses such a request, instead of making the change.
@@ -64,9 +81,9 @@ func (in Forcing) Answer() Confirming {
 
 // Plan is the translation of a change.Plan.
 type Plan struct {
-	Token             string     `json:"token" doc:"value of the parameter confirm that accepts this plan, and no greater loss"`
+	Token             string     `json:"token" doc:"value of the parameter confirm that accepts this plan, and no higher count"`
 	NeedsConfirmation bool       `json:"needsConfirmation" doc:"true if the change loses something, or if that could not be checked"`
-	Sending           bool       `json:"sending,omitempty" doc:"true if the losses still grow; the token then also accepts what arrives later"`
+	Sending           bool       `json:"sending,omitempty" doc:"true if traffic still raises some counts, see grows; the token then also accepts that growth"`
 	Lost              []PlanItem `json:"lost" doc:"what the change loses"`
 	Stays             []PlanItem `json:"stays" doc:"what the change leaves as it is"`
 	Effects           []PlanItem `json:"effects" doc:"what else the change does"`
@@ -80,6 +97,7 @@ type PlanItem struct {
 	Group         string `json:"group,omitempty" doc:"consumer group that the count is about; absent if it is about none or several"`
 	Topic         string `json:"topic,omitempty" doc:"topic that the count is about; absent unless the plan counts by topic"`
 	IgnoresFilter bool   `json:"ignoresFilter,omitempty" doc:"true if the count includes messages that the group's filter passes over"`
+	Grows         bool   `json:"grows,omitempty" doc:"true if traffic still raises the count; the token accepts that growth"`
 	Text          string `json:"text" doc:"description for people"`
 }
 
@@ -104,11 +122,24 @@ func (c *Call) Translate(p *change.Plan) *Plan {
 		list := []PlanItem{}
 		for _, item := range all {
 			if item.Group != "" && !c.MaySee(item.Group) {
+				grows := item.Grows
 				item = change.Unnamed(item.Kind, item.Count)
+				item.Grows = grows
 			}
-			list = append(list, PlanItem{string(item.Kind), item.Count, item.Group, item.Topic, item.IgnoresFilter, item.Sentence().In(c.Say)})
+			list = append(list, PlanItem{
+				Kind:          string(item.Kind),
+				Count:         item.Count,
+				Group:         item.Group,
+				Topic:         item.Topic,
+				IgnoresFilter: item.IgnoresFilter,
+				Grows:         item.Grows,
+				Text:          item.Sentence().In(c.Say),
+			})
 		}
 		return list
+	}
+	if !c.Clock.IsZero() {
+		p.MarkClock(c.Clock)
 	}
 	return &Plan{
 		Token:             p.Token(),

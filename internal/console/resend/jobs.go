@@ -68,7 +68,8 @@ type JobState struct {
 	Failures []string  `json:"failures" doc:"position and error of the first 20 messages that could not be sent"`
 	Outcome  *outcome  `json:"outcome,omitempty" doc:"what the group has done with the resent messages; absent if unknown"`
 
-	Replay ReplayState `json:"replay,omitzero" doc:"parameters of a replay; absent if the job resends dead letters"`
+	Replay    ReplayState `json:"replay,omitzero" doc:"parameters of a replay; absent if the job resends dead letters"`
+	Continued bool        `json:"continued,omitempty" doc:"true if a later job has taken over the rest of this replay"`
 }
 
 // ReplayState has the parameters with which a replay continues.
@@ -286,6 +287,7 @@ func (j *Jobs) HasResent(group string) bool {
 // All returns the jobs of a group, or of all groups if it is "", the newest first.
 func (j *Jobs) All(group string) []JobState {
 	states := []JobState{}
+	stored := j.store.Jobs()
 	for _, x := range j.foreign(group) {
 		states = append(states, x.state)
 	}
@@ -295,6 +297,7 @@ func (j *Jobs) All(group string) []JobState {
 		if group == "" || x.Group == group {
 			state := x.JobState
 			state.Failures = slices.Clone(state.Failures)
+			state.Continued = state.Continued || stored[x.ID].Continued
 			states = append(states, state)
 		}
 	}

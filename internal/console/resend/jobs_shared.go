@@ -123,6 +123,7 @@ func (j *Jobs) foreign(group string) (list []foreignJob) {
 		if json.Unmarshal(stored.State, &state) != nil || (group != "" && state.Group != group) {
 			continue
 		}
+		state.Continued = state.Continued || stored.Continued
 		if stored.Silent() {
 			state.Ended = stored.Reported
 			state.Error = SilentJob

@@ -24,6 +24,9 @@ const (
 )
 
 var (
+	// ErrContinued is returned by Store.Continue.
+	ErrContinued = errors.New("the job has been continued")
+
 	errNoJob  = errors.New("the job is no longer stored")
 	errNoSlot = errors.New("too many jobs are running")
 )
@@ -48,6 +51,8 @@ type Job struct {
 	Report
 	Requests Requests  `json:"requests"`
 	Reported time.Time `json:"reported"`
+	// Continued is true if a later job has taken over the rest of this one.
+	Continued bool `json:"continued,omitempty"`
 	// Age is the time since the last report.
 	Age time.Duration `json:"-"`
 
@@ -96,6 +101,7 @@ func (s *Store) Publish(ctx context.Context, r Report, answers bool) error {
 			}
 			j = slices.MinFunc(free, func(a, b Job) int { return a.Reported.Compare(b.Reported) })
 			j.Requests = Requests{}
+			j.Continued = false
 		}
 		j.Report = r
 		j.Reported = s.metadata.Now()
@@ -127,6 +133,25 @@ func (s *Store) Ask(ctx context.Context, id string, r Requests) error {
 		case <-ctx.Done():
 			err = ctx.Err()
 		}
+	}
+	return err
+}
+
+// Continue sets Job.Continued, or returns ErrContinued if that is set. It does nothing for a job that is not stored.
+func (s *Store) Continue(ctx context.Context, id string) error {
+	err := s.update(ctx, func() (metadata.Op, int64, error) {
+		j, found := s.Jobs()[id]
+		switch {
+		case !found:
+			return metadata.Op{}, 0, errNoJob
+		case j.Continued:
+			return metadata.Op{}, 0, ErrContinued
+		}
+		j.Continued = true
+		return metadata.Put(metadata.Jobs, j.slot, j), j.revision, nil
+	})
+	if errors.Is(err, errNoJob) {
+		return nil
 	}
 	return err
 }

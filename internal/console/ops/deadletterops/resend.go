@@ -93,6 +93,7 @@ func (r *resending) BoundTopics() []string { return []string{protocol.DeadLetter
 // Describe implements change.Change.
 func (r *resending) Describe(ctx context.Context, p *change.Plan) (err error) {
 	c, group := r.c, r.in.Group
+	p.Bind(r.in.Places, r.in.letterFilter, r.in.ToTopic, r.state.State)
 	r.letters, err = groupadmin.ReadDeadLetters(ctx, c.Admin, c.Target, group)
 	if r.missed, err = messageadmin.Unreached(ctx, c.Admin, c.Target, protocol.DeadLetterTopic(group), r.letters.Spans, err); err != nil {
 		return err

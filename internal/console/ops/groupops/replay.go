@@ -22,17 +22,17 @@ type replayInput struct {
 	Until    time.Time `json:"until" doc:"last time of consumption; default: now"`
 	Topic    string    `json:"topic" doc:"only the messages of this topic, with their retries; default: all topics"`
 	Rate     float64   `json:"rate" doc:"maximum number of messages to send per second; default: no limit"`
-	Continue string    `json:"continue" doc:"the field replay.next of a job that has ended early; default: the beginning"`
+	Continue string    `json:"continue" doc:"the field replay.next of a job that has ended early; a job can be continued once; default: the beginning"`
 	api.Confirming
 }
 
 // change checks the parameters, and returns their change.
-func (in *replayInput) change() (*replay.Replay, error) {
+func (in *replayInput) change(now time.Time) (*replay.Replay, error) {
 	if in.Rate < 0 {
 		return nil, apierror.Invalid("rate=%g: want 0 or more", in.Rate)
 	}
 	r := &replay.Replay{Group: in.Group, Topic: in.Topic, From: in.From, Until: in.Until, Rate: in.Rate}
-	if now := time.Now(); r.Until.IsZero() || r.Until.After(now) {
+	if r.Until.IsZero() || r.Until.After(now) {
 		r.Until = now
 	}
 	var err error
@@ -42,7 +42,13 @@ func (in *replayInput) change() (*replay.Replay, error) {
 
 // ReplayGroup starts a job that sends a group again what it has consumed.
 func ReplayGroup(ctx context.Context, c *api.Call, in *replayInput) (*api.Done, error) {
-	r, err := in.change()
+	r, err := in.change(c.Clock)
+	if err != nil {
+		return nil, err
+	}
+	state := resend.JobState{Group: in.Group, User: c.User.Name}
+	state.Replay = resend.ReplayState{From: r.From, Until: r.Until, Topic: r.Topic, Rate: r.Rate, Next: in.Continue}
+	earlier, err := c.Jobs.Continuable(in.Group, state.Replay)
 	if err != nil {
 		return nil, err
 	}
@@ -56,13 +62,15 @@ func ReplayGroup(ctx context.Context, c *api.Call, in *replayInput) (*api.Done, 
 	if !c.Jobs.Reserve(in.Group) {
 		return nil, apierror.Refused(http.StatusConflict, "group %s has a running job: wait until it ends, or stop it", in.Group)
 	}
-	if _, err := plan.Apply(ctx); err != nil {
+	if _, err = plan.Apply(ctx); err == nil && earlier != "" {
+		err = c.Jobs.Continue(ctx, earlier)
+	}
+	if err != nil {
 		c.Jobs.Release(in.Group)
 		return nil, err
 	}
 	c.Note("messages", r.Total)
-	state := resend.JobState{Group: in.Group, User: c.User.Name, Total: r.Total}
-	state.Replay = resend.ReplayState{From: r.From, Until: r.Until, Topic: r.Topic, Rate: r.Rate, Next: in.Continue}
+	state.Total = r.Total
 	id := c.Jobs.Start(state, nil, func(ctx context.Context, report func(messageadmin.Resent) error) error {
 		memory, release := c.JobMemory("replay job of " + in.Group)
 		defer release()
