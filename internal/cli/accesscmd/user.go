@@ -251,7 +251,8 @@ func newUserDelete() *cobra.Command {
 		Short: "Delete users with their keys, passwords and rights",
 		Long:  "Delete users with their keys, passwords and rights. The command asks for confirmation. Without a\nterminal, it needs --yes.",
 		RunE: func(cmd *cobra.Command, names []string) error {
-			if err := c.confirm.Require(cmd, "Delete "+strings.Join(names, ", ")+"? Their clients are refused at once."); err != nil {
+			question := "Delete " + strings.Join(names, ", ") + "? Their clients are refused at once."
+			if err := c.confirm.Confirm(cmd, change.Known{Asks: change.AskAlways}, question); err != nil {
 				return err
 			}
 			var errs []error

@@ -14,6 +14,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 )
 
@@ -70,20 +71,20 @@ func (g *confinementGuard) addTo(cmd *cobra.Command) {
 
 // send makes a change. The server decides whether the change ends a confinement.
 func (g *confinementGuard) send(
-	cmd *cobra.Command, a *admin.Conn, target admin.Target, change auth.Command,
+	cmd *cobra.Command, a *admin.Conn, target admin.Target, request auth.Command,
 ) (auth.Outcome, error) {
-	change.KeepConfined = g.keep || g.confirm.Needed(cmd)
-	out, err := accessadmin.ChangeUser(cmd.Context(), a, target, change)
+	request.KeepConfined = g.keep || !g.confirm.Yes
+	out, err := accessadmin.ChangeUser(cmd.Context(), a, target, request)
 	if g.keep || !errors.Is(err, auth.ErrEndsConfinement) {
 		return out, err
 	}
-	question := "User " + change.Name + " is confined to a namespace, and would get rights outside of it. " +
+	question := "User " + request.Name + " is confined to a namespace, and would get rights outside of it. " +
 		"End the confinement?"
-	if declined := g.confirm.Ask(cmd, question); declined != nil {
+	if declined := g.confirm.Confirm(cmd, change.Known{Asks: change.AskPerson}, question); declined != nil {
 		return out, errors.Join(err, declined)
 	}
-	change.KeepConfined = false
-	return accessadmin.ChangeUser(cmd.Context(), a, target, change)
+	request.KeepConfined = false
+	return accessadmin.ChangeUser(cmd.Context(), a, target, request)
 }
 
 // warnIfUnconfined prints a warning if a user has the mark of a namespace, but also rights outside of it.

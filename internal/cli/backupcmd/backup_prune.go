@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/backup"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
@@ -49,8 +50,9 @@ func newBackupPrune() *cobra.Command {
 			if dryRun {
 				did = "would delete"
 			} else {
-				if confirm.Needed(cmd) && len(plan.Backups)+len(plan.Objects) > 0 {
-					if err := confirm.Ask(cmd, "Delete "+describePruning(plan)+"?"); err != nil {
+				if len(plan.Backups)+len(plan.Objects) > 0 {
+					question := "Delete " + describePruning(plan) + "?"
+					if err := confirm.Confirm(cmd, change.Known{Asks: change.AskPerson}, question); err != nil {
 						return err
 					}
 				}

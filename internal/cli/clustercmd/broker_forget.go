@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 )
@@ -36,11 +37,9 @@ func NewBrokerForget() *cobra.Command {
 				return err
 			}
 			defer done()
-			if sure.Needed(cmd) {
-				question := fmt.Sprintf("Leave %s out of all further backups and changes?", name)
-				if err := sure.Ask(cmd, question); err != nil {
-					return err
-				}
+			question := fmt.Sprintf("Leave %s out of all further backups and changes?", name)
+			if err := sure.Confirm(cmd, change.Known{Asks: change.AskPerson}, question); err != nil {
+				return err
 			}
 			if err := clusteradmin.ForgetGroup(cmd.Context(), a, name); errors.Is(err, admin.ErrUnknownName) {
 				return f.ExplainBroker(cmd.Context(), name, err)

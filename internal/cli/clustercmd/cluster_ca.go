@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
@@ -108,8 +109,6 @@ func finishingStep(cmd *cobra.Command, confirm *command.Confirmation, status *pr
 		return step, errors.New("the cluster has no next CA: begin with 'goddard cluster ca rotate'")
 	}
 	step.Next = status.Authorities[1].ID
-	if !confirm.Needed(cmd) {
-		return step, nil
-	}
-	return step, confirm.Ask(cmd, "Clients that trust only the old CA cannot connect afterwards. Switch to the next CA?")
+	const question = "Clients that trust only the old CA cannot connect afterwards. Switch to the next CA?"
+	return step, confirm.Confirm(cmd, change.Known{Asks: change.AskPerson}, question)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/disk/provenance"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
@@ -42,10 +43,9 @@ func newClusterDeclare() *cobra.Command {
 			if isCopy {
 				return declareStores(cmd, stores, provenance.DeclareCopy, "a copy")
 			}
-			if confirm.Needed(cmd) {
-				if err := confirm.Ask(cmd, "Are the servers from which this one was copied gone for good?"); err != nil {
-					return err
-				}
+			question := "Are the servers from which this one was copied gone for good?"
+			if err := confirm.Confirm(cmd, change.Known{Asks: change.AskPerson}, question); err != nil {
+				return err
 			}
 			return declareStores(cmd, stores, provenance.DeclareOriginal, "the original")
 		},

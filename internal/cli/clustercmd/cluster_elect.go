@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
@@ -94,8 +95,9 @@ func newClusterElect() *cobra.Command {
 			if dryRun {
 				return command.ReportDone(cmd, f.Output.Value, "would get a new master", group, []admin.Broker{{Name: group, Addr: chosen.BrokerAddr}}, "")
 			}
-			if lossy && confirm.Needed(cmd) {
-				if err := confirm.Ask(cmd, fmt.Sprintf("Make broker %d the master?", id)); err != nil {
+			if lossy {
+				question := fmt.Sprintf("Make broker %d the master?", id)
+				if err := confirm.Confirm(cmd, change.Known{Asks: change.AskPerson}, question); err != nil {
 					return err
 				}
 			}

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
@@ -103,13 +104,11 @@ func (r *rebalancing) check(cmd *cobra.Command) error {
 	return nil
 }
 
-func (r *rebalancing) run(cmd *cobra.Command, a *admin.Conn) error {
+// survey reads what the rebalancing would do now.
+func (r *rebalancing) survey(cmd *cobra.Command, a *admin.Conn) (p *protocol.Placement, begins logBegins, plan *rebalancePlan, err error) {
 	ctx, trial := cmd.Context(), r.request
 	trial.DryRun = true
-	var p *protocol.Placement
-	var begins logBegins
-	var plan *rebalancePlan
-	err := waitAtMost(cmd, failoverWait, "waiting for the masters: ", func() (err error) {
+	err = waitAtMost(cmd, failoverWait, "waiting for the masters: ", func() (err error) {
 		if p, err = clusteradmin.ChangePlacement(ctx, a, &trial); err != nil {
 			return err
 		}
@@ -117,13 +116,33 @@ func (r *rebalancing) run(cmd *cobra.Command, a *admin.Conn) error {
 		plan, err = r.planOf(ctx, a, p, begins)
 		return unlessRefused(err)
 	})
+	return p, begins, plan, err
+}
+
+func (r *rebalancing) run(cmd *cobra.Command, a *admin.Conn) error {
+	ctx := cmd.Context()
+	var p *protocol.Placement
+	var begins logBegins
+	var plan *rebalancePlan
+	var shown string
+	what := &change.Known{Name: "rebalance"}
+	what.Survey = func(context.Context) (_ any, err error) {
+		if p, begins, plan, err = r.survey(cmd, a); err != nil {
+			return nil, err
+		}
+		if len(plan.NewGroups)+len(plan.Moves) > 0 {
+			what.Asks = change.AskPerson
+		}
+		content := fmt.Sprint(plan.NewGroups, plan.Expanded, withoutSizes(plan.Moves))
+		if content != shown && r.Output.Value != "json" {
+			err = plan.print(cmd.OutOrStdout(), p)
+		}
+		shown = content
+		return content, err
+	}
+	planned, err := r.confirm.Plan(cmd, a, r.Target, what)
 	if err != nil {
 		return err
-	}
-	if r.Output.Value != "json" {
-		if err := plan.print(cmd.OutOrStdout(), p); err != nil {
-			return err
-		}
 	}
 	if r.request.DryRun {
 		text := "dry run: nothing was changed"
@@ -132,10 +151,8 @@ func (r *rebalancing) run(cmd *cobra.Command, a *admin.Conn) error {
 		}
 		return r.report(cmd, plan, "planned", text)
 	}
-	if len(plan.NewGroups)+len(plan.Moves) > 0 && r.confirm.Needed(cmd) {
-		if err := r.confirm.Ask(cmd, "Make these changes?"); err != nil {
-			return err
-		}
+	if _, err := r.confirm.Settle(cmd, planned, "Make these changes?"); err != nil {
+		return err
 	}
 	if _, err := clusteradmin.ChangePlacement(ctx, a, &r.request); err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/node"
@@ -40,7 +41,7 @@ func newClusterRecover() *cobra.Command {
 				return err
 			}
 			const question = "Messages that only other servers have may be lost. Are all of them stopped, and most lost for good?"
-			if err := confirm.Require(cmd, question); err != nil {
+			if err := confirm.Confirm(cmd, change.Known{Asks: change.AskAlways}, question); err != nil {
 				return err
 			}
 			var others command.Connection

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
@@ -84,10 +85,9 @@ func (r *serverRemoval) removeStopped(cmd *cobra.Command, a *admin.Conn, server 
 	if r.dryRun {
 		outcome = "would be removed"
 	} else {
-		if r.confirm.Needed(cmd) {
-			if err := r.confirm.Ask(cmd, fmt.Sprintf("Remove server %s%s from the cluster?", server, with)); err != nil {
-				return err
-			}
+		question := fmt.Sprintf("Remove server %s%s from the cluster?", server, with)
+		if err := r.confirm.Confirm(cmd, change.Known{Asks: change.AskPerson}, question); err != nil {
+			return err
 		}
 		if err := clusteradmin.RemoveServer(cmd.Context(), a, server); err != nil {
 			return r.Explain(err)

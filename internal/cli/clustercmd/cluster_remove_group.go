@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/safety"
@@ -105,10 +106,8 @@ func (r *groupRemoval) run(cmd *cobra.Command, a *admin.Conn, group string) erro
 	if r.dryRun {
 		return nil
 	}
-	if r.confirm.Needed(cmd) {
-		if err := r.confirm.Ask(cmd, question); err != nil {
-			return err
-		}
+	if err := r.confirm.Confirm(cmd, change.Known{Asks: change.AskPerson}, question); err != nil {
+		return err
 	}
 	if master, _, err := masterOfGroup(ctx, a, group); err == nil && !r.force { // drainGroup repeats this after other errors.
 		if err := clusteradmin.SetBrokerWritable(ctx, a, master, false); errors.Is(err, protocol.ErrWouldReorder) {

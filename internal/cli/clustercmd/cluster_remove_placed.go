@@ -4,6 +4,7 @@
 package clustercmd
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -20,26 +22,33 @@ import (
 func (r *serverRemoval) removePlaced(cmd *cobra.Command, a *admin.Conn, server string) error {
 	ctx := cmd.Context()
 	q := &protocol.ChangePlacementRequest{Action: protocol.PlacementEmpty, Server: server, Rate: r.rate.value(cmd), DryRun: true}
-	p, err := r.planRemoval(cmd, a, q)
+	var begins logBegins
+	var moves []move
+	var shown string
+	what := &change.Known{Name: "remove server " + server, Asks: change.AskPerson}
+	what.Survey = func(ctx context.Context) (any, error) {
+		p, err := r.planRemoval(cmd, a, q)
+		if err != nil {
+			return nil, err
+		}
+		begins = askLogBegins(ctx, a, p)
+		moves = slices.DeleteFunc(begins.moves(p), func(m move) bool { return !slices.Contains(m.From, server) })
+		content := fmt.Sprint(withoutSizes(moves))
+		if content != shown {
+			err = r.printRemoval(cmd, p, moves)
+		}
+		shown = content
+		return content, err
+	}
+	plan, err := r.confirm.Plan(cmd, a, r.Target, what)
 	if err != nil {
 		return err
 	}
-	begins := askLogBegins(ctx, a, p)
-	moves := slices.DeleteFunc(begins.moves(p), func(m move) bool { return !slices.Contains(m.From, server) })
-	if r.Output.Value != "json" {
-		if err := printMoves(cmd.OutOrStdout(), moves, p.Rate); err != nil {
-			return err
-		}
-	}
-	if staying := len(slices.DeleteFunc(slices.Clone(p.Servers), func(s protocol.PlacedServer) bool { return s.Leaving })); staying < int(p.Replicas) {
-		cmd.PrintErrf("groups have %d replicas instead of %d until another server joins\n", staying, p.Replicas)
-	}
 	outcome := "would be removed"
 	if !r.dryRun {
-		if r.confirm.Needed(cmd) {
-			if err := r.confirm.Ask(cmd, fmt.Sprintf("Move the replicas of %s to other servers, and remove it from the cluster?", server)); err != nil {
-				return err
-			}
+		question := fmt.Sprintf("Move the replicas of %s to other servers, and remove it from the cluster?", server)
+		if _, err := r.confirm.Settle(cmd, plan, question); err != nil {
+			return err
 		}
 		q.DryRun, outcome = false, "removed"
 		if _, err := clusteradmin.ChangePlacement(ctx, a, q); err != nil {
@@ -86,4 +95,18 @@ func (r *serverRemoval) planRemoval(cmd *cobra.Command, a *admin.Conn, q *protoc
 		case <-time.After(clusteradmin.ElectionPoll):
 		}
 	}
+}
+
+// printRemoval prints what the removal of a server would do.
+func (r *serverRemoval) printRemoval(cmd *cobra.Command, p *protocol.Placement, moves []move) error {
+	if r.Output.Value != "json" {
+		if err := printMoves(cmd.OutOrStdout(), moves, p.Rate); err != nil {
+			return err
+		}
+	}
+	staying := len(slices.DeleteFunc(slices.Clone(p.Servers), func(s protocol.PlacedServer) bool { return s.Leaving }))
+	if staying < int(p.Replicas) {
+		cmd.PrintErrf("groups have %d replicas instead of %d until another server joins\n", staying, p.Replicas)
+	}
+	return nil
 }

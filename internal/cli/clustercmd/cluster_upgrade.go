@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
@@ -52,10 +53,9 @@ func newClusterUpgradeFinish() *cobra.Command {
 			if dryRun {
 				return command.ReportDone(cmd, f.Output.Value, "would be used", format, masters, "")
 			}
-			if confirm.Needed(cmd) {
-				if err := confirm.Ask(cmd, "Earlier versions and Java slaves cannot use "+format+". Finish the upgrade?"); err != nil {
-					return err
-				}
+			question := "Earlier versions and Java slaves cannot use " + format + ". Finish the upgrade?"
+			if err := confirm.Confirm(cmd, change.Known{Asks: change.AskPerson}, question); err != nil {
+				return err
 			}
 			finished, err := clusteradmin.FinishUpgrade(cmd.Context(), a, masters)
 			return errors.Join(command.ReportDone(cmd, f.Output.Value, "is in use", format, finished, ""), f.Explain(err))

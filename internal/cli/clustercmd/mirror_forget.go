@@ -9,13 +9,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 )
 
 func newMirrorForget() *cobra.Command {
 	var f command.ClusterFlags
-	var sure command.Confirmation
+	sure := command.Confirmation{ReadsPipe: true}
 	cmd := &cobra.Command{
 		Use:   "forget [BROKER]",
 		Short: "Stop copying a broker group that was removed from the source",
@@ -41,7 +42,8 @@ func newMirrorForget() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := sure.Insist(cmd, fmt.Sprintf("A promotion will leave out the messages of %s. Was the group removed for good?", name)); err != nil {
+			question := fmt.Sprintf("A promotion will leave out the messages of %s. Was the group removed for good?", name)
+			if err := sure.Confirm(cmd, change.Known{Asks: change.AskAlways}, question); err != nil {
 				return err
 			}
 			if err := site.Forget(cmd.Context(), name); err != nil {

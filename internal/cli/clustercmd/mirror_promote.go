@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
@@ -181,7 +182,8 @@ func (f *mirrorPromoteFlags) promoteForced(cmd *cobra.Command, site *clusteradmi
 		}
 	}
 	if len(line.Groups) > 0 {
-		if err := f.Insist(cmd, "Promote the mirror? This cannot be undone."); err != nil {
+		f.ReadsPipe = true
+		if err := f.Confirm(cmd, change.Known{Asks: change.AskAlways}, "Promote the mirror? This cannot be undone."); err != nil {
 			return err
 		}
 	}

@@ -6,13 +6,14 @@ package clustercmd
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 )
 
 func newMirrorUnfence() *cobra.Command {
 	var f command.ClusterFlags
-	var sure command.Confirmation
+	sure := command.Confirmation{ReadsPipe: true}
 	var nameServers []string
 	cmd := &cobra.Command{
 		Use:   "unfence",
@@ -32,7 +33,8 @@ func newMirrorUnfence() *cobra.Command {
 					return f.Explain(err)
 				}
 			}
-			if err := sure.Insist(cmd, "If the mirror still leads, both sites will store messages. Is it stopped for good?"); err != nil {
+			question := "If the mirror still leads, both sites will store messages. Is it stopped for good?"
+			if err := sure.Confirm(cmd, change.Known{Asks: change.AskAlways}, question); err != nil {
 				return err
 			}
 			if err := clusteradmin.Unfence(cmd.Context(), a, nameServers); err != nil {

@@ -71,6 +71,15 @@ type move struct {
 	Bytes int64    `json:"bytes"`
 }
 
+// withoutSizes returns the part of some moves that traffic does not change.
+func withoutSizes(moves []move) []move {
+	moves = slices.Clone(moves)
+	for i := range moves {
+		moves[i].Bytes = 0
+	}
+	return moves
+}
+
 // logBegins has the start of the log of each group, by name.
 type logBegins map[string]int64
 

@@ -23,7 +23,11 @@ var errDeclined = errors.New("nothing was changed")
 
 // Confirmation is a question to the user before a change that cannot be undone. Without a terminal, as in scripts,
 // there is no question: a change that loses messages then needs --yes, and any other is made.
-type Confirmation struct{ Yes bool }
+type Confirmation struct {
+	Yes bool
+	// ReadsPipe lets the command ask without a terminal, too.
+	ReadsPipe bool
+}
 
 // AddTo adds --yes to a command that loses no messages, or only those that another flag gives up.
 func (c *Confirmation) AddTo(cmd *cobra.Command) {
@@ -53,40 +57,62 @@ func (c *Confirmation) Plan(cmd *cobra.Command, a *admin.Conn, t admin.Target, w
 }
 
 // Settle returns nil if a plan may be applied. On a terminal, it asks the question, and asks again while the change
-// would lose more than the user has seen. It returns the costs that it has not shown.
+// would do more than the user has seen. It returns the costs that it has not shown.
 func (c *Confirmation) Settle(cmd *cobra.Command, plan *change.Plan, question string) (unseen safety.Warnings, err error) {
-	if !c.Needed(cmd) || !plan.WorthQuestion() {
-		if err := plan.Check(); err != nil {
-			return nil, needsYes(cmd, err)
+	err = c.SettleOrShow(cmd, plan, question, func() error {
+		unseen = plan.Costs()
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return unseen, nil
+}
+
+// SettleOrShow is like Settle, but calls show if no question shows the plan, also before a refusal.
+func (c *Confirmation) SettleOrShow(cmd *cobra.Command, plan *change.Plan, question string, show func() error) error {
+	canAsk := c.ReadsPipe || render.IsTerminal(cmd.InOrStdin())
+	if !canAsk || !plan.WorthQuestion() {
+		if err := show(); err != nil {
+			return err
 		}
-		return plan.Costs(), nil
+		if plan.Asks == change.AskAlways && plan.Check() != nil {
+			return needsYes(cmd, fmt.Errorf("%w, because there is no terminal to ask %q", errDeclined, question))
+		}
+		return Unasked(cmd, plan)
 	}
 	for plan.WorthQuestion() {
 		if plan.Repeats() || plan.Outdated {
 			cmd.PrintErrln("goddard: the consequences have changed meanwhile")
 		}
 		if err := printPlan(cmd.ErrOrStderr(), plan); err != nil {
-			return nil, err
+			return err
 		}
-		if err := c.Ask(cmd, question); err != nil {
-			return nil, err
+		if err := c.ask(cmd, question); err != nil {
+			return err
 		}
 		if err := plan.Accept(cmd.Context()); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return nil, nil
+	return nil
 }
 
-// Require is for a loss that has no plan. It asks the question on a terminal, and otherwise fails without --yes.
-func (c *Confirmation) Require(cmd *cobra.Command, question string) error {
-	switch {
-	case c.Yes:
-		return nil
-	case c.Needed(cmd):
-		return c.Ask(cmd, question)
+// Confirm returns nil if the caller may make a change that it describes and executes itself.
+func (c *Confirmation) Confirm(cmd *cobra.Command, what change.Known, question string) error {
+	plan, err := c.Plan(cmd, nil, admin.Target{}, &what)
+	if err == nil {
+		_, err = c.Settle(cmd, plan, question)
 	}
-	return needsYes(cmd, fmt.Errorf("%w, because there is no terminal to ask %q", errDeclined, question))
+	return err
+}
+
+// Unasked returns nil if a plan may be applied without a question.
+func Unasked(cmd *cobra.Command, plan *change.Plan) error {
+	if err := plan.Check(); err != nil {
+		return needsYes(cmd, err)
+	}
+	return nil
 }
 
 // needsYes adds the remedy to the refusal of a change.
@@ -128,13 +154,8 @@ func DryRunFlag(cmd *cobra.Command, dryRun *bool) {
 	cmd.Flags().BoolVar(dryRun, "dry-run", false, "only show what would change")
 }
 
-// Needed reports whether the command must ask.
-func (c *Confirmation) Needed(cmd *cobra.Command) bool {
-	return !c.Yes && render.IsTerminal(cmd.InOrStdin())
-}
-
-// Ask prints a yes-or-no question and reads the answer.
-func (c *Confirmation) Ask(cmd *cobra.Command, question string) error {
+// ask prints a yes-or-no question and reads the answer.
+func (c *Confirmation) ask(cmd *cobra.Command, question string) error {
 	BeginWork(cmd)
 	cmd.PrintErrf("%s [y/N] ", question)
 	answer, err := readLine(cmd.InOrStdin())
@@ -144,10 +165,13 @@ func (c *Confirmation) Ask(cmd *cobra.Command, question string) error {
 	if err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
-	if answer = strings.ToLower(strings.TrimSpace(answer)); answer != "y" && answer != "yes" {
-		return errDeclined
+	switch answer = strings.ToLower(strings.TrimSpace(answer)); {
+	case answer == "y" || answer == "yes":
+		return nil
+	case c.ReadsPipe:
+		return fmt.Errorf("%w: answer y, or add --yes", errDeclined)
 	}
-	return nil
+	return errDeclined
 }
 
 // readLine reads one line byte by byte, so that the rest of the input remains for the next question. If the
@@ -165,15 +189,4 @@ func readLine(in io.Reader) (string, error) {
 			return string(line), err
 		}
 	}
-}
-
-// Insist is like Require, but also reads the answer from a pipe.
-func (c *Confirmation) Insist(cmd *cobra.Command, question string) error {
-	if c.Yes {
-		return nil
-	}
-	if err := c.Ask(cmd, question); err != nil {
-		return fmt.Errorf("%w: answer y, or add --yes", err)
-	}
-	return nil
 }

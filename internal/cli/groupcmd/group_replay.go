@@ -111,16 +111,14 @@ func (f *replayFlags) run(cmd *cobra.Command, a *admin.Conn) error {
 	if err != nil {
 		return explain(err)
 	}
-	asks := !f.dryRun && f.confirm.Needed(cmd) && plan.WorthQuestion() // The question shows the plan.
-	if !asks {
-		if err := command.Preview(cmd, f.Output.Value, plan); err != nil {
+	show := func() error { return command.Preview(cmd, f.Output.Value, plan) }
+	if f.dryRun {
+		if err := show(); err != nil {
 			return err
 		}
-	}
-	if f.dryRun {
 		return f.printResult(cmd, messageadmin.ResendSummary{})
 	}
-	if _, err := f.confirm.Settle(cmd, plan, "Replay these messages?"); err != nil {
+	if err := f.confirm.SettleOrShow(cmd, plan, "Replay these messages?", show); err != nil {
 		return explain(err)
 	}
 	if _, err := plan.Apply(cmd.Context()); err != nil {

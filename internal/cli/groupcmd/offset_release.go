@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
@@ -79,7 +80,8 @@ func (f *offsetFlags) release(cmd *cobra.Command, topics []string) error {
 		}
 	}
 	if !f.dryRun {
-		if err := f.confirm.Require(cmd, "These groups may lose their unread messages. End their holds?"); err != nil {
+		question := "These groups may lose their unread messages. End their holds?"
+		if err := f.confirm.Confirm(cmd, change.Known{Asks: change.AskAlways}, question); err != nil {
 			return err
 		}
 	}

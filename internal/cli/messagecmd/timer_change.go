@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
@@ -152,8 +153,12 @@ func (f *timerChange) changeAll(cmd *cobra.Command, a *admin.Conn, q messageadmi
 }
 
 func (f *timerChange) change(cmd *cobra.Command, a *admin.Conn, handles []string) error {
-	if len(handles) > 0 && (f.loses || f.confirm.Needed(cmd)) {
-		if err := f.confirm.Require(cmd, fmt.Sprintf(f.question, render.Counted(int64(len(handles)), "message"))); err != nil {
+	if len(handles) > 0 {
+		what := change.Known{Asks: change.AskPerson}
+		if f.loses {
+			what.Asks = change.AskAlways
+		}
+		if err := f.confirm.Confirm(cmd, what, fmt.Sprintf(f.question, render.Counted(int64(len(handles)), "message"))); err != nil {
 			return err
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
@@ -252,8 +253,12 @@ func (f *endFlags) run(cmd *cobra.Command, a *admin.Conn, q messageadmin.Transac
 			errs = append(errs, fmt.Errorf("%s: %w", id, messageadmin.ErrNoTransaction))
 		}
 	}
-	if len(found) > 0 && (!f.commit || f.confirm.Needed(cmd)) {
-		if err := f.confirm.Require(cmd, fmt.Sprintf("%s %s?", f.verb(), render.Counted(int64(len(found)), "transaction"))); err != nil {
+	if len(found) > 0 {
+		end := change.Known{Asks: change.AskAlways}
+		if f.commit {
+			end.Asks = change.AskPerson
+		}
+		if err := f.confirm.Confirm(cmd, end, fmt.Sprintf("%s %s?", f.verb(), render.Counted(int64(len(found)), "transaction"))); err != nil {
 			return err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/config"
@@ -41,11 +42,11 @@ func newConfigUnset() *cobra.Command {
 			}
 			defer done()
 			for _, key := range keys {
-				if !slices.Contains(config.StorageLimits, key) || !confirm.Needed(cmd) {
+				if !slices.Contains(config.StorageLimits, key) {
 					continue
 				}
 				question := "If " + key + " returns to a lower value, brokers soon delete older messages. Unset it?"
-				if err := confirm.Ask(cmd, question); err != nil {
+				if err := confirm.Confirm(cmd, change.Known{Asks: change.AskPerson}, question); err != nil {
 					return err
 				}
 			}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
@@ -21,25 +22,35 @@ import (
 // queuesFlags holds the flags of topic expand and topic shrink.
 type queuesFlags struct {
 	command.ClusterFlags
-	queues int32
-	dryRun bool
-	force  bool
+	queues  int32
+	dryRun  bool
+	confirm command.Confirmation
 }
 
 func (f *queuesFlags) addTo(cmd *cobra.Command, usage string) {
 	f.ClusterFlags.AddTo(cmd)
 	cmd.Flags().Int32VarP(&f.queues, "queues", "q", 0, usage)
 	command.DryRunFlag(cmd, &f.dryRun)
-	cmd.Flags().BoolVar(&f.force, "force", false, "make the change even if it can put the messages of an ordered topic out of order")
+	f.confirm.AddForcing(cmd, "make the change even if it can put the messages of an ordered topic out of order")
 }
 
-// accept prints the warnings of a plan, or returns the one for which the brokers would refuse it.
-func (f *queuesFlags) accept(a *admin.Conn, warnings safety.Warnings) error {
-	if w := warnings.First(safety.Refused, safety.Reordered); w != nil && !f.force {
-		return fmt.Errorf("%s. To make it anyway, use --force", w)
+// accept returns the plan of a change if it may be applied. A dry run asks nobody, and fails where a script would.
+func (f *queuesFlags) accept(cmd *cobra.Command, a *admin.Conn, what change.Change, question string) (*change.Plan, error) {
+	plan, err := f.confirm.Plan(cmd, a, f.Target, what)
+	if err != nil {
+		return nil, f.Explain(err)
 	}
-	warnings.Notify(a)
-	return nil
+	unseen := plan.Costs()
+	if f.dryRun {
+		err = command.Unasked(cmd, plan)
+	} else {
+		unseen, err = f.confirm.Settle(cmd, plan, question)
+	}
+	if err != nil {
+		return nil, f.Explain(err)
+	}
+	unseen.Notify(a)
+	return plan, nil
 }
 
 // report prints the changes.
@@ -64,7 +75,7 @@ func newTopicExpand() *cobra.Command {
 			"group misses a message.\n\n" +
 			"An ordered topic on one broker group keeps its order for orderly groups if --queues is a multiple\n" +
 			"of its queues. The new queues take messages after --settle. The command waits only for an earlier\n" +
-			"growth. Other changes of an ordered topic are refused, unless it is idle and consumed.\n\n" +
+			"growth. Other changes of an ordered topic need your consent, unless it is idle and consumed.\n\n" +
 			"An ordered topic, and one with a deduplication window, stays on its broker groups if --queues is\n" +
 			"given without --broker.",
 		Example: "  goddard topic expand orders --queues 16\n" +
@@ -83,26 +94,22 @@ func newTopicExpand() *cobra.Command {
 					return err
 				}
 			}
-			changes, warnings, err := clusteradmin.PlanExpand(cmd.Context(), a, f.Target, args[0], f.queues)
+			expand := &change.Expand{Topic: args[0], Queues: f.queues, Settle: settle}
+			plan, err := f.accept(cmd, a, expand, "Add the queues to topic "+args[0]+"?")
 			if err != nil {
-				return f.Explain(err)
-			}
-			if err := f.accept(a, warnings); err != nil {
 				return err
 			}
-			if warnings.First(safety.Growth) != nil && settle <= protocol.DefaultSettle/2 {
+			if plan.Warnings.First(safety.Growth) != nil && settle <= protocol.DefaultSettle/2 {
 				a.Notice("a producer that takes longer than %s to refresh its route can break the order; clients take 30s by default", settle)
 			}
-			for i := range changes {
-				changes[i].Settle = settle
-			}
+			changes := expand.Steps
 			if f.dryRun {
 				if err := clusteradmin.CheckQueueLimit(cmd.Context(), a, args[0], changes); err != nil {
 					return f.Explain(err)
 				}
 				return f.report(cmd, "would be expanded", args[0], changes)
 			}
-			if _, err := clusteradmin.Expand(admin.Force(cmd.Context(), f.force), a, args[0], changes); err != nil {
+			if _, err := plan.Apply(cmd.Context()); err != nil {
 				return f.Explain(err)
 			}
 			return f.report(cmd, "expanded", args[0], changes)

@@ -69,7 +69,7 @@ func (f *purgeFlags) run(cmd *cobra.Command, topic string) error {
 		return err
 	}
 	defer done()
-	purge := &change.Purge{Topic: topic, Before: before, Resume: cutOffs}
+	purge := &change.Purge{Topic: topic, Before: before, Resume: cutOffs, Asks: change.AskAlways}
 	plan, err := f.confirm.Plan(cmd, a, f.Target, purge)
 	if errors.Is(err, admin.ErrInvalid) {
 		return command.AsUsage(err)
@@ -77,37 +77,25 @@ func (f *purgeFlags) run(cmd *cobra.Command, topic string) error {
 	if err != nil {
 		return f.Explain(err)
 	}
-	plan.Costs().Notify(a)
-	for _, item := range plan.Stays {
-		if item.Kind != change.Stored {
-			a.Notice("%s", item.Sentence())
+	show := func() error {
+		plan.Costs().Notify(a)
+		for _, item := range plan.Stays {
+			if item.Kind != change.Stored {
+				a.Notice("%s", item.Sentence())
+			}
 		}
+		return nil
 	}
 	if f.dryRun {
-		return f.report(cmd, topic, "would be purged", purge.Parts)
+		return errors.Join(show(), f.report(cmd, topic, "would be purged", purge.Parts))
 	}
-	if err := f.ask(cmd, plan, purge); err != nil {
+	removed, _ := purge.Parts.Count()
+	question := fmt.Sprintf("Remove %s from topic %s?", render.Counted(removed, "message"), topic)
+	if err := f.confirm.SettleOrShow(cmd, plan, question, show); err != nil {
 		return f.Explain(err)
 	}
 	_, err = plan.Apply(cmd.Context())
 	return errors.Join(f.report(cmd, topic, "purged", purge.Parts), f.Explain(err))
-}
-
-// ask requires an answer before any message is removed, also if all groups have read it.
-func (f *purgeFlags) ask(cmd *cobra.Command, plan *change.Plan, purge *change.Purge) error {
-	removed, _ := purge.Parts.Count()
-	if removed == 0 || f.confirm.Yes {
-		return nil
-	}
-	question := fmt.Sprintf("Remove %s from topic %s?", render.Counted(removed, "message"), purge.Topic)
-	if err := f.confirm.Require(cmd, question); err != nil {
-		return err
-	}
-	if err := plan.Accept(cmd.Context()); err != nil {
-		return err
-	}
-	_, err := f.confirm.Settle(cmd, plan, question)
-	return err
 }
 
 // cutOffs returns the values of --resume.

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 )
@@ -27,7 +28,7 @@ func newTopicShrink() *cobra.Command {
 			"consumed them, and then removes them.\n\n" +
 			"After Ctrl-C, the queues remain readable. Run the command again to continue. If a group is no longer\n" +
 			"used, delete it, or let it skip the messages with 'goddard offset skip'.\n\n" +
-			"An ordered topic must be idle and consumed, because its keys go to other queues.",
+			"The keys of an ordered topic go to other queues. That needs your consent, unless it is idle and consumed.",
 		Example: "  goddard topic shrink orders --queues 4",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, done, err := f.Open()
@@ -35,18 +36,17 @@ func newTopicShrink() *cobra.Command {
 				return err
 			}
 			defer done()
-			ctx, topic := admin.Force(cmd.Context(), f.force), args[0]
-			changes, warnings, err := clusteradmin.PlanShrink(ctx, a, f.Target, topic, f.queues)
+			ctx, topic := cmd.Context(), args[0]
+			shrink := &change.Shrink{Topic: topic, Queues: f.queues}
+			plan, err := f.accept(cmd, a, shrink, "Remove the queues from topic "+topic+"?")
 			if err != nil {
-				return f.Explain(err)
-			}
-			if err := f.accept(a, warnings); err != nil {
 				return err
 			}
+			changes := shrink.Steps
 			if f.dryRun {
 				return f.report(cmd, "would be shrunk", topic, changes)
 			}
-			if err := clusteradmin.StopWrites(ctx, a, topic, changes); err != nil {
+			if _, err := plan.Apply(ctx); err != nil {
 				return f.Explain(err)
 			}
 			stopped := time.Now()

@@ -117,6 +117,25 @@ func TestTransactionsAndTimersAskAtATerminal(t *testing.T) {
 	}
 }
 
+func TestYesToDisorderHidesNoQueue(t *testing.T) {
+	c := testcluster.Start(t, testcluster.Config{})
+	t.Setenv("NAMESRV_ADDR", c.NameServerText())
+	must(t, c, "", "topic", "create", "orders", "--queues", "4", "--order")
+	must(t, c, "", "produce", "orders", "--queue", "broker-a:3", "a")
+	must(t, c, "", "group", "create", "billing")
+	must(t, c, "", "offset", "reset", "billing", "orders", "--to", "beginning")
+	const disorder = "the change could put messages out of order"
+	for _, test := range []struct{ typed, args, question, printed string }{
+		{"n\n", "topic shrink orders -q 2", disorder, ""},
+		{"n\n", "topic expand orders -q 5", "Add the queues to topic orders? [y/N]", ""},
+		{"y\n", "topic expand orders -q 5", disorder, "5 queues instead of 4"},
+		{"y\n", "topic update orders --queues 2", disorder, "orders updated"},
+		{"", "consume orders --queue broker-a:3 --from beginning --max 1", "", "a"},
+	} {
+		atTerminal(t, test.typed, test.args, test.question, test.printed)
+	}
+}
+
 // atTerminal runs a command at a terminal on which somebody has typed text, and compares its question and output.
 func atTerminal(t *testing.T, typed, args, question, printed string) {
 	t.Run(args, func(t *testing.T) {
