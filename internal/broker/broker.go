@@ -401,6 +401,7 @@ func (b *Broker) createServers(_ context.Context, d *Deps) error {
 	}
 	b.settings = &admin.SettingsHandler{
 		Inventory:    b.inventory,
+		Store:        b.store,
 		Sharing:      b.sharing,
 		Inherited:    b.inherited,
 		Guard:        b.losses.guard,

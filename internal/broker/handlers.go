@@ -269,6 +269,7 @@ func (b *Broker) newRemovals() *admin.Removals {
 		View:         b.view,
 		Canary:       b.canary,
 		Timers:       b.timers,
+		Delay:        b.delay,
 		Transactions: b.transactions,
 		Resends:      b.resendHandler(),
 	}
@@ -286,7 +287,15 @@ func (b *Broker) newLiteHandler() *clients.LiteHandler {
 }
 
 func (b *Broker) timerHandler() *clients.TimerHandler {
-	return &clients.TimerHandler{Config: b.cfg, Role: b.role, Sender: b.sender, Topics: b.topics, Timers: b.timers}
+	return &clients.TimerHandler{
+		Config: b.cfg,
+		Role:   b.role,
+		Sender: b.sender,
+		Topics: b.topics,
+		Timers: b.timers,
+		Delay:  b.delay,
+		Store:  b.store,
+	}
 }
 
 func (b *Broker) newTopicHandler() *admin.TopicHandler {

@@ -412,6 +412,12 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 			Handle: admin.PreviewChange(b.losses.guard, b.newStallChecker(), admin.Identities{Topics: b.topics, Groups: b.groups, Learnt: b.learnt}),
 		},
 		{
+			Code:   protocol.PreviewSettings,
+			Name:   "preview settings",
+			Access: router.Get.On(router.Cluster),
+			Handle: h.config.Preview,
+		},
+		{
 			Code:   protocol.GetSharedSettings,
 			Name:   "shared settings",
 			Access: router.Get.On(router.Cluster),

@@ -30,7 +30,7 @@ func nameServerCodes(local NameServer) map[int32]bool {
 		protocol.GetUnitTopicList, protocol.GetHasUnitSubTopicList, protocol.GetHasUnitSubUnUnitTopicList, protocol.UpdateNameServerConfig,
 		protocol.GetNameServerConfig, protocol.BackupNameServer, protocol.GetBrokerMemberGroup, protocol.GetRedirect, protocol.ReadAuditLog,
 		protocol.ControllerGetMetadataInfo, protocol.ControllerGetSyncStateData, protocol.ControllerGetPlacement, protocol.ControllerGetClusterState,
-		protocol.ForgetBrokerGroup,
+		protocol.ForgetBrokerGroup, protocol.GetClosedRoutes,
 	} {
 		codes[code] = true
 	}

@@ -52,6 +52,7 @@ func (s *Server) routes(open string) []router.Route {
 		query(protocol.GetAllTopicListFromNameServer, "GET_ALL_TOPIC_LIST_FROM_NAMESERVER", router.List.On(router.Topic), topic.all, waiting),
 		query(protocol.GetTopicsByCluster, "GET_TOPICS_BY_CLUSTER", router.List.On(router.Topic), topic.ofCluster, waiting),
 		{Code: protocol.GetSystemTopicListFromNS, Name: "GET_SYSTEM_TOPIC_LIST_FROM_NS", Access: router.List.On(router.Topic), Handle: topic.system},
+		{Code: protocol.GetClosedRoutes, Name: "GET_CLOSED_ROUTES", Access: router.Get.On(router.Cluster), Handle: topic.closed},
 		{Code: protocol.GetUnitTopicList, Name: "GET_UNIT_TOPIC_LIST", Access: router.List.On(router.Topic), Handle: topic.unit},
 		{Code: protocol.GetHasUnitSubTopicList, Name: "GET_HAS_UNIT_SUB_TOPIC_LIST", Access: router.List.On(router.Topic), Handle: topic.unitSub},
 		{Code: protocol.GetHasUnitSubUnUnitTopicList, Name: "GET_HAS_UNIT_SUB_UNUNIT_TOPIC_LIST", Access: router.List.On(router.Topic), Handle: topic.unitSubOnly},

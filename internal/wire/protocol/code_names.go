@@ -254,6 +254,8 @@ var requestNames = map[int32]string{
 	DeleteDepartedOffsets:                "DELETE_DEPARTED_OFFSETS",
 	PreviewDeleteOffsets:                 "PREVIEW_DELETE_OFFSETS",
 	PreviewChange:                        "PREVIEW_CHANGE",
+	PreviewSettings:                      "PREVIEW_SETTINGS",
+	GetClosedRoutes:                      "GET_CLOSED_ROUTES",
 	ListReaders:                          "LIST_READERS",
 	GetGroupDemand:                       "GET_GROUP_DEMAND",
 	ReadAuditLog:                         "READ_AUDIT_LOG",

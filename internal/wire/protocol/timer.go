@@ -27,6 +27,9 @@ type ListTimersHeader struct {
 	// UniqueID and Slot (TIMER_OUT_MS) say that only this message of Topic is wanted. The response may still list the others.
 	UniqueID string `header:"uniqueId,omitempty"`
 	Slot     int64  `header:"slot,omitempty"`
+
+	// CountDelayed asks for TimerList.Delayed.
+	CountDelayed bool `header:"countDelayed,omitempty"`
 }
 
 // TimerList is the response to LIST_TIMERS.
@@ -35,6 +38,16 @@ type TimerList struct {
 	Topics map[string]int64 `json:"topics"` // the same by topic
 	Timers []PendingTimer   `json:"timers"`
 	More   bool             `json:"more"` // there are more after Timers
+	// Delayed is nil unless the request has asked for it, and the broker can count.
+	Delayed *DelayedCount `json:"delayed,omitempty"`
+}
+
+// DelayedCount counts the messages that wait at a delay level.
+type DelayedCount struct {
+	// OfTopic counts those for the topic of the request.
+	OfTopic int64 `json:"ofTopic"`
+	// Unknown counts those whose topic the broker could not look up in time.
+	Unknown int64 `json:"unknown,omitempty"`
 }
 
 // PendingTimer is a timed message that is not delivered yet.

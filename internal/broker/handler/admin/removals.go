@@ -4,13 +4,16 @@
 package admin
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary"
+	"github.com/goddard-mq/goddard/internal/broker/deferred/delay"
 	"github.com/goddard-mq/goddard/internal/broker/deferred/timer"
 	"github.com/goddard-mq/goddard/internal/broker/deferred/transaction"
 	"github.com/goddard-mq/goddard/internal/broker/state"
@@ -32,6 +35,7 @@ type Removals struct {
 	View         *groupview.View
 	Canary       *canary.Service
 	Timers       *timer.Scheduler
+	Delay        *delay.Scheduler
 	Transactions *transaction.Manager
 	Resends      *ResendHandler
 }
@@ -46,6 +50,7 @@ type topicLoss struct {
 // RemoveTopics deletes topics.
 func (r *Removals) RemoveTopics(names ...string) error {
 	timed, undecided := r.Timers.Counts(), r.Transactions.Topics()
+	delayed := r.countDelayed()
 	var losses []topicLoss
 	for _, name := range names {
 		t := r.Topics.Get(name)
@@ -61,7 +66,7 @@ func (r *Removals) RemoveTopics(names ...string) error {
 		for group, spans := range r.View.Readers.Unread(t) {
 			unread[group] = spans.Messages()
 		}
-		waiting := timed[message.HashString([]byte(name))]
+		waiting := timed[message.HashString([]byte(name))] + delayed[name]
 		if stored > 0 || waiting > 0 || undecided[name] > 0 {
 			losses = append(losses, topicLoss{name, stored, waiting, unread})
 		}
@@ -77,6 +82,16 @@ func (r *Removals) RemoveTopics(names ...string) error {
 	return nil
 }
 
+// countTime limits the search for delayed messages before a deletion. The event leaves out those that it does not reach.
+const countTime = 100 * time.Millisecond
+
+func (r *Removals) countDelayed() map[string]int64 {
+	ctx, cancel := context.WithTimeout(context.Background(), countTime)
+	defer cancel()
+	byTopic, _ := r.Delay.Count(ctx, r.Store)
+	return byTopic
+}
+
 // RemoveGroup deletes a group, and with offsets also its progress.
 func (r *Removals) RemoveGroup(name string, offsets bool) error {
 	unread := map[string]int64{}
@@ -90,6 +105,12 @@ func (r *Removals) RemoveGroup(name string, offsets bool) error {
 			}
 		}
 		maps.DeleteFunc(unread, func(_ string, count int64) bool { return count <= 0 })
+	}
+	if g.LaneOf() == "" {
+		retries := protocol.RetryTopic(name)
+		if waiting := r.countDelayed()[retries]; waiting > 0 {
+			unread[retries] += waiting
+		}
 	}
 	if err := r.Canary.RemoveGroup(name, offsets); err != nil {
 		return err

@@ -37,6 +37,7 @@ import (
 type SettingsHandler struct {
 	Clock     store.Clock
 	Inventory *inventory.Inventory
+	Store     *store.Store
 	Config    *config.Live[brokerconfig.Config]
 	Gate      router.Gate
 	Logger    *slog.Logger

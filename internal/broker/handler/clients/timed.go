@@ -9,14 +9,17 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
+	"github.com/goddard-mq/goddard/internal/broker/deferred/delay"
 	"github.com/goddard-mq/goddard/internal/broker/deferred/timer"
 	"github.com/goddard-mq/goddard/internal/broker/handler"
 	"github.com/goddard-mq/goddard/internal/broker/produce"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/broker/view/brokermetrics"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -30,6 +33,8 @@ type TimerHandler struct {
 	Sender *produce.Sender
 	Topics *topic.Table
 	Timers *timer.Scheduler
+	Delay  *delay.Scheduler
+	Store  *store.Store
 }
 
 // Recall cancels a timed message for a client.
@@ -91,6 +96,9 @@ func (h *TimerHandler) List(x *remoting.Exchange) (*remoting.Command, error) {
 	for _, n := range body.Topics {
 		body.Total += n
 	}
+	if req.CountDelayed {
+		body.Delayed = h.countDelayed(ctx, req.Topic)
+	}
 	broker := h.Config.Load().Identity.Name
 	for i, p := range found {
 		body.Timers[i] = protocol.PendingTimer{
@@ -110,4 +118,14 @@ func (h *TimerHandler) find(ctx context.Context, req *protocol.ListTimersHeader)
 	}
 	most := min(cmp.Or(max(int(req.Max), 0), 1000), maxTimers)
 	return h.Timers.List(ctx, req.Topic, req.From, req.FromOffset, most)
+}
+
+// countTime limits the search for the delayed messages of a topic. Tools wait 5 s for a response.
+const countTime = 2 * time.Second
+
+func (h *TimerHandler) countDelayed(ctx context.Context, topic string) *protocol.DelayedCount {
+	ctx, cancel := context.WithTimeout(ctx, countTime)
+	defer cancel()
+	byTopic, unknown := h.Delay.Count(ctx, h.Store)
+	return &protocol.DelayedCount{OfTopic: byTopic[topic], Unknown: unknown}
 }

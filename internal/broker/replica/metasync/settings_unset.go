@@ -32,6 +32,18 @@ func MayUnset(key string) bool {
 // Original returns the values that settings have without changes by requests.
 func (s *Settings) Original(keys []string) ([]config.KV, error) { return s.d.Original(keys) }
 
+// Requested returns the settings to which requests have given values that can be unset.
+func (s *Settings) Requested() ([]string, error) {
+	s.Lock()
+	kept, err := s.readLocked()
+	s.Unlock()
+	keys := slices.AppendSeq(slices.Collect(maps.Keys(kept)), maps.Keys(s.Values(true)))
+	return slices.DeleteFunc(keys, func(key string) bool { return !MayUnset(key) }), err
+}
+
+// Pinned reports whether a flag or an environment variable sets a setting.
+func (s *Settings) Pinned(key string) bool { return slices.Contains(s.d.Pinned, key) }
+
 // Values returns the shared values of the cluster, and with ofGroup also those of this broker group, which override them.
 func (s *Settings) Values(ofGroup bool) map[string]string {
 	values := map[string]string{}

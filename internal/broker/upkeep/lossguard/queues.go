@@ -217,10 +217,12 @@ func (q *Queues) swap(old *topic.Config, next *protocol.TopicConfig) {
 }
 
 // consumed reports whether nobody needs the readable queues of a topic from an id on. The messages of a topic without
-// groups are needed until they expire, and the values of a compacted topic for ever.
+// groups are needed until they expire, and so are those within attr.History. The values of a compacted topic are needed
+// for ever.
 func (q *Queues) consumed(t *topic.Config, from int32, quiet time.Duration) bool {
 	name, s := t.TopicName, q.d.Store
 	needed := len(q.d.Readers.Of(name)) == 0 || t.CleanupPolicy == topic.Compaction
+	quiet = max(quiet, attr.History(t.Attributes))
 	for _, id := range s.QueueIDs(name) {
 		if id < from || id >= t.ReadQueueNums {
 			continue
