@@ -195,3 +195,22 @@ func TestKeyboardAlone(t *testing.T) {
 	b.leave(func() { b.do(chromedp.KeyEvent("canary" + kb.Enter)) })
 	b.find("#toast", "Group canary was deleted")
 }
+
+func TestDialogsOfASettingThatStopsSends(t *testing.T) {
+	t.Parallel()
+	s := startServer(t, nil)
+	b := openBrowser(t, s)
+	b.login()
+	b.open("/brokers/broker-a?show=all&q=brokerPermission")
+	b.dialog(`[data-open=change][data-from$="=brokerPermission"]`, "")
+	b.set("value", "4")
+	b.press("dialog[open] [type=submit]", "")
+	b.plans("accepts no messages")
+	b.save()
+	b.find(".changed", "4")
+
+	b.dialog("[data-open=unset]", "")
+	b.plans("returns to '6'")
+	b.save()
+	b.until(`!document.querySelector(".settings :is(.changed, [data-open=unset])")`)
+}

@@ -17,6 +17,8 @@ import (
 type Define struct {
 	Old *clusteradmin.Defined
 	New *protocol.Definitions
+	// Raised has the objections that the caller has found, also to what it changes afterwards.
+	Raised []Objection
 
 	// Objections is set by Describe. It tells to which definitions the warnings belong that need an answer.
 	Objections []Objection
@@ -24,7 +26,7 @@ type Define struct {
 
 // Objection is the reason for which one definition needs an answer. Brokers raise further ones, see Define.Try.
 type Objection struct {
-	What, Name string // What is "topic" or "setting".
+	What, Name string // What is "topic", "group", "setting" or "user".
 	safety.Warning
 }
 
@@ -34,6 +36,9 @@ func (c *Define) Subject() string { return "define" }
 // Describe implements Change.
 func (c *Define) Describe(ctx context.Context, p *Plan) error {
 	p.Bind(c.New)
+	for _, o := range c.Raised {
+		p.Bind(o.String())
+	}
 	changed := map[string]safety.Configs{}
 	for _, t := range c.New.Topics {
 		changed[t.Config.TopicName] = safety.Configs{}
@@ -47,7 +52,7 @@ func (c *Define) Describe(ctx context.Context, p *Plan) error {
 		lossy = append(lossy, safety.Unread, safety.Retention)
 	}
 	var known safety.Warnings
-	c.Objections = nil
+	c.Objections = slices.Clone(c.Raised)
 	add := func(what, name string, warnings safety.Warnings) {
 		known = append(known, warnings.Without(lossy...)...)
 		if w := warnings.First(lossy...); w != nil {
@@ -62,6 +67,9 @@ func (c *Define) Describe(ctx context.Context, p *Plan) error {
 		if w := safety.LoweredSetting(key, running, c.New.Settings); w != nil && len(c.Old.Topics) > 0 {
 			add("setting", key, safety.Warnings{*w})
 		}
+	}
+	if len(c.New.Settings) > 0 {
+		known = append(known, safety.ReviewSettings(ctx, p.Admin, p.Target, protocol.SettingsQuery{Set: c.New.Settings}, false).Outages().AfterChange()...)
 	}
 	checker := safety.NewChecker(ctx, p.Admin, p.Target)
 	checker.Settings = c.New.Settings
@@ -88,10 +96,18 @@ const Objected safety.Kind = "objected"
 
 // Try asks the brokers whether they would accept the definitions. It changes nothing.
 func (c *Define) Try(ctx context.Context, p *Plan) error {
+	if c.isEmpty() {
+		return nil
+	}
 	return clusteradmin.ApplyDefinitions(admin.Consenting(ctx, p.Consent()), p.Admin, p.Target, c.Old, c.New, true)
 }
 
 // Execute implements Change. It returns no brokers, because the change concerns the whole cluster.
 func (c *Define) Execute(ctx context.Context, p *Plan) ([]admin.Broker, error) {
+	if c.isEmpty() {
+		return nil, nil
+	}
 	return nil, clusteradmin.ApplyDefinitions(ctx, p.Admin, p.Target, c.Old, c.New, false)
 }
+
+func (c *Define) isEmpty() bool { return len(c.New.Settings)+len(c.New.Topics)+len(c.New.Groups) == 0 }

@@ -4,9 +4,11 @@
 package change
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
@@ -39,7 +41,8 @@ func (c *DeleteGroup) Execute(ctx context.Context, p *Plan) ([]admin.Broker, err
 
 // Describe implements Change.
 func (c *DeleteGroup) Describe(ctx context.Context, p *Plan) error {
-	if _, err := p.Admin.Masters(ctx, p.Target); err != nil {
+	masters, err := p.Admin.Masters(ctx, p.Target)
+	if err != nil {
 		return err
 	}
 	configs, err := groupadmin.Group(ctx, p.Admin, p.Target, c.Group)
@@ -63,14 +66,24 @@ func (c *DeleteGroup) Describe(ctx context.Context, p *Plan) error {
 	if absent := p.Admin.Absent(p.Target); len(absent) > 0 {
 		p.doubt(&admin.AbsentError{Groups: absent})
 	}
-	if progress != nil {
-		toAll := false // The offsets of such members always go with their group.
-		for _, cfg := range configs {
-			toAll = toAll || cfg.DeliversToAll()
-		}
-		c.describeProgress(p, progress, c.Offsets || toAll)
+	toAll := false // The offsets of such members always go with their group.
+	for _, cfg := range configs {
+		toAll = toAll || cfg.DeliversToAll()
 	}
+	waiting := c.waitingRetries(ctx, p, masters)
+	c.describeProgress(p, cmp.Or(progress, new(protocol.ConsumeStats)), waiting, c.Offsets || toAll)
 	return nil
+}
+
+// waitingRetries counts the retries that are not due yet. They are not in the retry topic, and go with it.
+func (c *DeleteGroup) waitingRetries(ctx context.Context, p *Plan, masters []admin.Broker) int64 {
+	topic := protocol.RetryTopic(c.Group)
+	if _, err := p.Admin.TopicRoute(ctx, topic); errors.Is(err, admin.ErrNoTopic) {
+		return 0
+	}
+	running := slices.DeleteFunc(masters, func(b admin.Broker) bool { return b.Addr == "" }) // The plan names the others already.
+	waiting := p.countWaiting(ctx, running, topic)
+	return waiting.Timed + waiting.Delayed
 }
 
 func totalLag(progress *protocol.ConsumeStats) (lag int64) {
@@ -80,9 +93,10 @@ func totalLag(progress *protocol.ConsumeStats) (lag int64) {
 	return lag
 }
 
-// describeProgress adds the unread messages and the retries.
-func (c *DeleteGroup) describeProgress(p *Plan, progress *protocol.ConsumeStats, losesOffsets bool) {
-	var pulled, popped, arrived int64 // The first two count retries.
+// describeProgress adds the unread messages and the retries, of which waiting are not due yet.
+func (c *DeleteGroup) describeProgress(p *Plan, progress *protocol.ConsumeStats, waiting int64, losesOffsets bool) {
+	var popped int64 // counts retries, like pulled
+	pulled, arrived := waiting, waiting
 	unread := map[string]int64{}
 	filtered := map[string]bool{}
 	for q, offsets := range progress.OffsetTable {

@@ -16,6 +16,9 @@ const (
 	Retries      Kind = "retries"
 	DeadLetters  Kind = "dead-letters"
 	Timed        Kind = "timed"
+	Delayed      Kind = "delayed"
+	Values       Kind = "values"  // of a compacted topic
+	History      Kind = "history" // messages within the own retention time of their topic
 	Transactions Kind = "transactions"
 	Keys         Kind = "keys"    // the secret keys of a user
 	Clients      Kind = "clients" // the hosts that use a key

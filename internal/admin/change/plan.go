@@ -68,11 +68,12 @@ const Growing safety.Kind = "sending"
 // needAnswer has the kinds of warnings that a user must confirm, like a loss.
 var needAnswer = []safety.Kind{
 	safety.Refused, safety.Reordered, safety.Loss, safety.Unread, safety.Unreadable, safety.LastValues, safety.Unchecked, Objected,
+	safety.History, safety.Outage,
 }
 
 // worthQuestion has further kinds of warnings about which a person is asked. They do not stop a script.
 var worthQuestion = []safety.Kind{
-	safety.InUse, safety.Retention, safety.LiteExpiry, safety.Transactions, safety.Sends, safety.Stall, safety.History,
+	safety.InUse, safety.Retention, safety.LiteExpiry, safety.Transactions, safety.Sends, safety.Stall, safety.Setting,
 }
 
 // Make returns the plan of a change.
@@ -262,15 +263,18 @@ func (p *Plan) Costs() (all safety.Warnings) {
 	return append(all, p.Remarks()...)
 }
 
+// Reasons returns the Costs that need an answer.
+func (p *Plan) Reasons() safety.Warnings {
+	return slices.DeleteFunc(p.Costs(), func(w safety.Warning) bool { return !slices.Contains(needAnswer, w.Kind) })
+}
+
 // UnconfirmedError is the refusal of a change whose plan the user has not accepted.
 type UnconfirmedError struct{ Plan *Plan }
 
 func (e *UnconfirmedError) Error() string {
 	var reasons []string
-	for _, w := range e.Plan.Costs() {
-		if slices.Contains(needAnswer, w.Kind) {
-			reasons = append(reasons, w.String())
-		}
+	for _, w := range e.Plan.Reasons() {
+		reasons = append(reasons, w.String())
 	}
 	if len(reasons) == 0 {
 		return "nothing was changed, because the answer does not cover the present plan"

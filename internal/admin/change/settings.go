@@ -10,6 +10,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/admin/safety"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // SetSettings changes settings of brokers.
@@ -28,14 +29,43 @@ func (c *SetSettings) Subject() string { return fmt.Sprint("set ", admin.SortedK
 // Describe implements Change.
 func (c *SetSettings) Describe(ctx context.Context, p *Plan) error {
 	p.Bind(c.Values)
-	// A failed check must not stop the change: the brokers refuse a loss, and the change itself reports those that fail.
-	lowered, _ := safety.StorageLimits(ctx, p.Admin, p.Target, c.Values)
-	p.addCosts(safety.SettingsCosts(ctx, p.Admin, p.Target, c.Values), lowered)
+	review := safety.ReviewSettings(ctx, p.Admin, p.Target, protocol.SettingsQuery{Set: c.Values}, c.OnlyMasters)
+	if err := review.Refusal(); err != nil {
+		return err
+	}
+	known := append(review.Lowered(ctx, p.Admin, p.Target), review.Warnings()...)
+	p.addCosts(safety.SettingsCosts(ctx, p.Admin, p.Target, c.Values), known)
 	return nil
 }
 
 // Execute implements Change. It returns no brokers: see Changed.
 func (c *SetSettings) Execute(ctx context.Context, p *Plan) (_ []admin.Broker, err error) {
 	c.Changed, err = clusteradmin.SetBrokerSettings(ctx, p.Admin, p.Target, !c.OnlyMasters, c.Values)
+	return nil, err
+}
+
+// UnsetSettings discards the values that requests have given to settings of brokers.
+type UnsetSettings struct {
+	Keys []string
+
+	// Changed is set by Execute, also with an error.
+	Changed []clusteradmin.SettingsChange
+}
+
+// Subject implements Change.
+func (c *UnsetSettings) Subject() string { return fmt.Sprint("unset ", c.Keys) }
+
+// Describe implements Change.
+func (c *UnsetSettings) Describe(ctx context.Context, p *Plan) error {
+	review := safety.ReviewSettings(ctx, p.Admin, p.Target, protocol.SettingsQuery{Unset: c.Keys}, false)
+	original, shared := review.Unset()
+	costs := safety.Assess(ctx, p.Admin, p.Target, &protocol.ProposedChange{Settings: shared, Unset: original})
+	p.addCosts(costs, append(review.Lowered(ctx, p.Admin, p.Target), review.Warnings()...))
+	return nil
+}
+
+// Execute implements Change. It returns no brokers: see Changed.
+func (c *UnsetSettings) Execute(ctx context.Context, p *Plan) (_ []admin.Broker, err error) {
+	c.Changed, err = clusteradmin.UnsetBrokerSettings(ctx, p.Admin, p.Target, c.Keys)
 	return nil, err
 }

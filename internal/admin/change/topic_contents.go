@@ -10,6 +10,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -72,14 +73,50 @@ func (r *reader) unread(count int64) Item {
 	return item
 }
 
-// waitingFor returns the numbers of timed messages and of undecided transactions of a topic.
-func waitingFor(ctx context.Context, a *admin.Conn, masters []admin.Broker, topic string) (timed, undecided int64, err error) {
+// waitingFor returns what waits for a topic at some masters. After an error, the counts may be too low.
+func waitingFor(ctx context.Context, a *admin.Conn, masters []admin.Broker, topic string) (sum messageadmin.Waiting, err error) {
 	counts, err := admin.Each("count what waits for topic "+topic, masters, func(b admin.Broker) (messageadmin.Waiting, error) {
 		return messageadmin.WaitingAt(ctx, a, b, topic)
 	})
 	for _, c := range counts {
-		timed += c.Timed
-		undecided += c.Transactions
+		sum.Timed += c.Timed
+		sum.Delayed += c.Delayed
+		sum.Transactions += c.Transactions
+		sum.Unknown += c.Unknown
 	}
-	return timed, undecided, err
+	return sum, err
+}
+
+// countWaiting is waitingFor for a change that loses these messages. It warns of those that it cannot count.
+func (p *Plan) countWaiting(ctx context.Context, masters []admin.Broker, topic string) messageadmin.Waiting {
+	waiting, err := waitingFor(ctx, p.Admin, masters, topic)
+	p.doubt(err)
+	if waiting.Unknown > 0 {
+		p.Warn(safety.Unchecked, safety.Say("the brokers cannot tell how many of their %d delayed messages wait for topic %s",
+			waiting.Unknown, topic))
+	}
+	return waiting
+}
+
+// loseKept adds the removed messages that their topic keeps although they are consumed.
+func (p *Plan) loseKept(ctx context.Context, topic string, removed []topicadmin.QueueSpan) {
+	if protocol.IsLMQ(topic) { // It has no settings.
+		return
+	}
+	configs, err := topicadmin.TopicConfigs(ctx, p.Admin, p.Target, topic)
+	p.doubt(err)
+	var values int64
+	var others []topicadmin.QueueSpan
+	for _, s := range removed {
+		if cfg := configs[s.Broker.Name]; cfg != nil && protocol.IsCompacted(cfg.Attributes) {
+			values += s.Count()
+		} else {
+			others = append(others, s)
+		}
+	}
+	// Only reading the topic would tell which offsets still have a value.
+	p.Lose(Item{Kind: Values, Count: values, Text: safety.Say("values that the compacted topic %s loses: at most %d", topic, values)})
+	history, err := topicadmin.CountHistory(ctx, p.Admin, others, configs)
+	p.doubt(err)
+	p.Lose(Item{Kind: History, Count: history, Text: safety.LostHistory(topic, history)})
 }

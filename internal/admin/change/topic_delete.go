@@ -61,12 +61,13 @@ func (c *DeleteTopic) Describe(ctx context.Context, p *Plan) error {
 	p.doubt(err)
 	c.describeStored(ctx, p, spans)
 
-	timed, undecided, err := waitingFor(ctx, p.Admin, masters, c.Topic)
-	p.doubt(err)
-	p.Lose(LostTimed(timed))
-	p.Lose(LostTransactions(undecided))
-	p.source("timed", timed)
-	p.source("transactions", undecided)
+	waiting := p.countWaiting(ctx, masters, c.Topic)
+	p.Lose(LostTimed(waiting.Timed))
+	p.Lose(Item{Kind: Delayed, Count: waiting.Delayed, Text: safety.Say("delayed messages that will never be delivered: %d", waiting.Delayed)})
+	p.Lose(LostTransactions(waiting.Transactions))
+	p.source("timed", waiting.Timed)
+	p.source("delayed", waiting.Delayed)
+	p.source("transactions", waiting.Transactions)
 	return nil
 }
 
@@ -86,6 +87,7 @@ func (c *DeleteTopic) describeStored(ctx context.Context, p *Plan, byBroker [][]
 	readers, err := readersOf(ctx, p, c.Topic)
 	if stored > 0 { // A user without rights to the groups can still delete an empty topic.
 		p.doubt(err)
+		p.loseKept(ctx, c.Topic, spans)
 	}
 	for i := range readers {
 		r := &readers[i]

@@ -69,15 +69,28 @@ func (c *Purge) Describe(ctx context.Context, p *Plan) (err error) {
 		if err := c.describeUnread(ctx, p, removed); err != nil {
 			return err
 		}
+		p.loseKept(ctx, c.Topic, c.removedSpans())
 	}
 	var masters []admin.Broker
 	for _, part := range c.Parts {
 		masters = append(masters, part.Broker)
 	}
-	timed, undecided, _ := waitingFor(ctx, p.Admin, masters, c.Topic) // The purge does not depend on these numbers.
+	waiting, _ := waitingFor(ctx, p.Admin, masters, c.Topic) // The purge does not depend on these numbers.
+	timed, delayed, undecided := waiting.Timed, waiting.Delayed, waiting.Transactions
 	p.Keep(Item{Kind: Timed, Count: timed, Text: safety.Say("timed messages that stay, and arrive later: %d", timed)})
+	p.Keep(Item{Kind: Delayed, Count: delayed, Text: safety.Say("delayed messages that stay, and arrive later: %d", delayed)})
 	p.Keep(Item{Kind: Transactions, Count: undecided, Text: safety.Say("undecided transactions that stay: %d", undecided)})
 	return nil
+}
+
+// removedSpans returns the messages that the purge removes.
+func (c *Purge) removedSpans() (spans []topicadmin.QueueSpan) {
+	for _, part := range c.Parts {
+		for _, q := range part.Plan.Queues {
+			spans = append(spans, topicadmin.QueueSpan{Broker: part.Broker, Topic: c.Topic, QueueID: q.ID, First: q.First, End: q.KeptFrom})
+		}
+	}
+	return spans
 }
 
 // confine ends each part where the answered plan has ended it, and marks the ends.

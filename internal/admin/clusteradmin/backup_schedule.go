@@ -74,8 +74,16 @@ func (b BackupArchive) Interval() time.Duration {
 }
 
 // Failing reports whether an attempt has failed since the last success. A server keeps its error after another server has succeeded.
-func (b BackupArchive) Failing() bool {
-	return slices.ContainsFunc(b.Servers, func(s BackupServer) bool { return s.Error != "" && !s.FailedAt.Before(b.LastSuccess) })
+func (b BackupArchive) Failing() bool { return b.Failure() != "" }
+
+// Failure returns the error of an attempt since the last success, or "".
+func (b BackupArchive) Failure() string {
+	for _, s := range b.Servers {
+		if s.Error != "" && !s.FailedAt.Before(b.LastSuccess) {
+			return s.Error
+		}
+	}
+	return ""
 }
 
 // BackupArchives is like BackupSchedules, but combines the servers that have the same URL.

@@ -115,14 +115,7 @@ func (r *Remaining) addPending(info *protocol.KVTable) (found bool) {
 
 // countPending replaces addPending for a Java broker.
 func (r *Remaining) countPending(ctx context.Context, a *admin.Conn, b admin.Broker, info *protocol.KVTable) error {
-	for key, value := range info.Table {
-		if strings.HasPrefix(key, "scheduleMessageOffset_") {
-			delivered, end, _ := strings.Cut(value, ",")
-			from, _ := strconv.ParseInt(delivered, 10, 64)
-			to, _ := strconv.ParseInt(end, 10, 64)
-			r.Delayed += max(to-from, 0)
-		}
-	}
+	r.Delayed = messageadmin.DelayedIn(info)
 	t := admin.Target{Cluster: b.Cluster, Broker: b.Name}
 	counts, err := messageadmin.TimerCounts(ctx, a, t)
 	if err != nil && !errors.Is(err, messageadmin.ErrNoTimerList) {

@@ -176,6 +176,8 @@ type NameServerState struct {
 	// Groups has the names of the registered broker groups by cluster. It is nil if the name server has not responded, or if
 	// it belongs to a cluster with controllers, whose brokers find it by themselves.
 	Groups map[string][]string
+	// Closed has what is closed for sends, by cluster.
+	Closed map[string]protocol.ClosedRoutes `json:"-"`
 }
 
 // NameServerStates returns the state of each name server. It queries them concurrently.
@@ -196,10 +198,23 @@ func NameServerStates(ctx context.Context, a *admin.Conn) ([]NameServerState, er
 				states[i].Groups = registeredGroups(resp)
 				states[i].Open = resp.Fields.Text(protocol.OpenField)
 			}
+			if err == nil && !states[i].Outdated {
+				states[i].Closed = closedRoutesAt(ctx, a, addr)
+			}
 		})
 	}
 	asking.Wait()
 	return states, nil
+}
+
+// closedRoutesAt returns nil if the name server cannot tell.
+func closedRoutesAt(ctx context.Context, a *admin.Conn, addr string) map[string]protocol.ClosedRoutes {
+	req := &remoting.Command{Code: protocol.GetClosedRoutes}
+	closed, err := admin.Fetch[map[string]protocol.ClosedRoutes](ctx, a, addr, req, "the closed routes")
+	if err != nil {
+		return nil
+	}
+	return *closed
 }
 
 // registeredGroups returns NameServerState.Groups from a response to GET_BROKER_CLUSTER_INFO.

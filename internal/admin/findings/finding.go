@@ -31,11 +31,13 @@ const (
 	Incomplete     Kind = "incomplete_segments"
 	MessagesLost   Kind = "messages_lost"
 	SendsRefused   Kind = "sends_refused"
+	SendsClosed    Kind = "sends_closed"
 	SendsFailed    Kind = "sends_failed"
 	TopicRefused   Kind = "topic_refused"
 	DiskFull       Kind = "disk_full"
 	DiskTooSmall   Kind = "disk_too_small"
 	TierLate       Kind = "tier_late"
+	BackupFailed   Kind = "backup_failed"
 	BackupLate     Kind = "backup_late"
 	Unconfirmed    Kind = "owner_unconfirmed"
 	MirrorStopped  Kind = "mirror_stopped"
@@ -57,6 +59,7 @@ const (
 // Kinds returns all kinds.
 func Kinds() []Kind {
 	kinds := []Kind{
+		SendsClosed, BackupFailed,
 		NotChecked, NoMajority, NoLeader, NoMaster, ServerDown, ServerImpaired, NameClash, ReplicaBehind, Incomplete,
 		SendsRefused, SendsFailed, TopicRefused, DiskFull, DiskTooSmall, TierLate, BackupLate, MirrorStopped, MirrorConflict,
 		MirrorBehind, Certificate, Unprotected, UpgradeOpen, Undecided, NoMembers, NoProgress, DeadLetters, GroupStopped,

@@ -34,6 +34,7 @@ func Judge(f *Facts, w Words) []Finding {
 	j.outage()
 	j.unknownBrokers()
 	j.nameServers()
+	j.closedRoutes()
 	j.mirror()
 	j.brokers()
 	j.losses()
@@ -110,7 +111,9 @@ func distinct(list []Finding) []Finding {
 // without naming anything outside of the namespace.
 func Within(list []Finding, namespace string, w Words) []Finding {
 	own := slices.DeleteFunc(slices.Clone(list), func(f Finding) bool { return !f.In(namespace) })
-	hiding := slices.DeleteFunc(Of(list, NotChecked, NoMajority, NoLeader, NoMaster, SendsRefused), func(f Finding) bool { return f.onlyServers })
+	hiding := slices.DeleteFunc(Of(list, NotChecked, NoMajority, NoLeader, NoMaster, SendsRefused, SendsClosed), func(f Finding) bool {
+		return f.onlyServers || f.Scope == OfTopic
+	})
 	if namespace == "" || len(hiding) == 0 {
 		return own
 	}

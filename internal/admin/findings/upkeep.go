@@ -13,9 +13,12 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// upkeep adds late backups, faults of certificates, missing or unequal access control, and an unfinished upgrade.
+// upkeep adds failed and late backups, faults of certificates, missing or unequal access control, and an unfinished upgrade.
 func (j *judgement) upkeep() {
 	for _, b := range j.Backups {
+		if reason := b.Failure(); reason != "" {
+			j.add(BackupFailed, Warning, OfCluster, b.URL, "backup status", j.Say("The last backup to %s has failed: %s", b.URL, reason))
+		}
 		if b.Late {
 			j.add(BackupLate, Warning, OfCluster, b.URL, "backup status", j.Say("The backups to %s are late.", b.URL))
 		}

@@ -6,6 +6,8 @@ package messageadmin
 import (
 	"context"
 	"errors"
+	"strconv"
+	"strings"
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -14,18 +16,29 @@ import (
 )
 
 // Waiting counts the messages that producers have sent to a topic, and that are not in its queues yet.
-type Waiting struct{ Timed, Transactions int64 }
+type Waiting struct {
+	Timed, Delayed, Transactions int64
+	// Unknown counts the messages that wait at the broker for a topic that is not known.
+	Unknown int64
+}
 
-// WaitingAt returns what waits for a topic at one broker. Java brokers cannot count that, so their result is zero.
+// WaitingAt returns what waits for a topic at one broker. Java brokers count no transactions, and nothing by topic.
 func WaitingAt(ctx context.Context, a *admin.Conn, b admin.Broker, topic string) (w Waiting, err error) {
-	timers, err := listTimers(ctx, a, b, &protocol.ListTimersHeader{Topic: topic, Max: 1})
+	timers, err := listTimers(ctx, a, b, &protocol.ListTimersHeader{Topic: topic, Max: 1, CountDelayed: true})
 	if errors.Is(err, ErrNoTimerList) {
-		return w, nil
+		w.Unknown, err = waitingForAnyTopic(ctx, a, b)
+		return w, err
 	}
 	if err != nil {
 		return w, err
 	}
 	w.Timed = timers.Topics[topic]
+	if timers.Delayed != nil {
+		w.Delayed = timers.Delayed.OfTopic
+		w.Unknown = timers.Delayed.Unknown
+	} else if w.Unknown, err = waitingForAnyTopic(ctx, a, b); err != nil {
+		return w, err
+	}
 	h := protocol.ListTransactionsHeader{Topic: topic, Max: 1}
 	resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.ListTransactions, Header: header.Of(&h)})
 	if err != nil {
@@ -36,4 +49,28 @@ func WaitingAt(ctx context.Context, a *admin.Conn, b admin.Broker, topic string)
 		w.Transactions = int64(transactions.Total)
 	}
 	return w, err
+}
+
+// waitingForAnyTopic counts the delayed messages at a broker, and at a Java broker also the timed ones.
+func waitingForAnyTopic(ctx context.Context, a *admin.Conn, b admin.Broker) (int64, error) {
+	req := &remoting.Command{Code: protocol.GetBrokerRuntimeInfo}
+	info, err := admin.Fetch[protocol.KVTable](ctx, a, b.Addr, req, "the state of "+b.String())
+	if err != nil {
+		return 0, err
+	}
+	timed, _ := strconv.ParseInt(info.Table["timerCongestNum"], 10, 64)
+	return DelayedIn(info) + max(timed, 0), nil
+}
+
+// DelayedIn returns the number of messages that wait at all delay levels, from a response to GET_BROKER_RUNTIME_INFO.
+func DelayedIn(info *protocol.KVTable) (delayed int64) {
+	for key, value := range info.Table {
+		if strings.HasPrefix(key, "scheduleMessageOffset_") {
+			delivered, end, _ := strings.Cut(value, ",")
+			from, _ := strconv.ParseInt(delivered, 10, 64)
+			to, _ := strconv.ParseInt(end, 10, 64)
+			delayed += max(to-from, 0)
+		}
+	}
+	return delayed
 }

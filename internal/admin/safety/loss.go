@@ -91,6 +91,9 @@ func assessAt(ctx context.Context, a *admin.Conn, b admin.Broker, body []byte) (
 func (c *Costs) With(known Warnings) Warnings {
 	if c.keepsQueues(c.Needs | known.Consent()) {
 		known = known.Without(Unread)
+		if c.Typed { // Earlier releases keep a queue only until it is consumed.
+			known = known.Without(History)
+		}
 	}
 	all := append(c.losses(), known...)
 	for _, l := range c.Lowered {

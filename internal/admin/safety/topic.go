@@ -166,9 +166,21 @@ func (c *Checker) removedQueues(ctx context.Context, topic string, before, chang
 		UnreadMessages(messages), counted(queues, Say("1 queue"), Say("%d queues", queues)), topic)}}
 }
 
-// RemovedQueues says what becomes of the unread messages in the queues that an update removes. The update must be
-// forced, or else have no warning of the kind Unread, which means that the brokers keep such queues.
+// RemovedQueues says what becomes of the messages in the queues that an update removes. The update must be
+// forced, or else have no warning of the kinds Unread and History, which means that the brokers keep such queues.
 func RemovedQueues(ctx context.Context, a *admin.Conn, t admin.Target, topic string, before, changed Configs, forced bool) Warnings {
+	history := NewChecker(ctx, a, t).history(ctx, topic, before, changed).First(History)
+	all := unreadAfterRemoval(ctx, a, t, topic, before, changed, forced)
+	switch {
+	case history == nil:
+		return all
+	case forced:
+		return append(all, *history)
+	}
+	return append(all, Warning{Queues, Say("topic %s: the removed queues stay readable until their messages have expired", topic)})
+}
+
+func unreadAfterRemoval(ctx context.Context, a *admin.Conn, t admin.Target, topic string, before, changed Configs, forced bool) Warnings {
 	messages, _, err := unreadInRemoved(ctx, a, t, topic, before, changed)
 	switch {
 	case err != nil:

@@ -26,6 +26,9 @@ func RefuseLoss(warnings safety.Warnings) error {
 	if w := warnings.First(safety.LastValues); w != nil {
 		return fmt.Errorf("%s: copy them with 'goddard topic export --latest', and use --force", w)
 	}
+	if w := warnings.First(safety.History); w != nil {
+		return fmt.Errorf("%s. To make the change anyway, use --force", w)
+	}
 	if w := warnings.First(safety.Unread); w != nil {
 		return fmt.Errorf("%s: use 'goddard topic shrink', which waits until they are consumed, or --force", w)
 	}

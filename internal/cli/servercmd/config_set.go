@@ -20,16 +20,20 @@ import (
 	"github.com/goddard-mq/goddard/internal/config"
 )
 
+const forceUsage = "make the change even if it removes unread messages, stops sends or changes an address"
+
 func newConfigSet() *cobra.Command {
 	var f settingsFlags
 	var confirm command.Confirmation
+	var dryRun bool
 	cmd := &cobra.Command{
 		Use:   "set KEY=VALUE...",
 		Short: "Change settings of running servers",
 		Long: "Change settings of all brokers in the cluster, masters and slaves, or with --broker of one. The\n" +
 			"servers store the change, and it overrides their configuration files. The command reports settings\n" +
-			"that need a restart. On a terminal, it asks for confirmation if a lower limit makes brokers delete\n" +
-			"messages. A script needs --force if unread messages would go. After a restart,\n" +
+			"that need a restart. On a terminal, it asks for confirmation if the change makes brokers delete\n" +
+			"messages, stops sends or changes an address. A script needs --force for that, unless only consumed\n" +
+			"messages go. A broker's own address needs --broker HOST:PORT. After a restart,\n" +
 			"the flags and environment variables of a server override the change.\n\n" +
 			"In a cluster that was started with --join, the controllers store the change, and brokers that do not\n" +
 			"run or join later get it, too. --broker NAME changes one broker group, and --broker HOST:PORT one\n" +
@@ -37,6 +41,9 @@ func newConfigSet() *cobra.Command {
 			"do not run are not changed.",
 		Example: "  goddard config set fileReservedTime=7d",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if dryRun && f.nameServer {
+				return command.Usagef("--dry-run is only for the settings of brokers")
+			}
 			values := map[string]string{}
 			for _, text := range args {
 				key, value, ok := strings.Cut(text, "=")
@@ -57,13 +64,16 @@ func newConfigSet() *cobra.Command {
 			if f.nameServer {
 				changes, err = clusteradmin.SetNameServerSettings(cmd.Context(), a, values)
 			} else {
-				changes, err = setAtBrokers(cmd, a, f.Target, &confirm, values)
+				set := &change.SetSettings{Values: values}
+				err = changeBrokers(cmd, a, &f.ClusterFlags, &confirm, set, dryRun)
+				changes = set.Changed
 			}
 			return errors.Join(printSettingsChanges(cmd, f.Output.Value, values, changes), f.Explain(err))
 		},
 	}
 	f.addTo(cmd)
-	confirm.AddForcing(cmd, "make the change even if it removes unread messages")
+	command.DryRunFlag(cmd, &dryRun)
+	confirm.AddForcing(cmd, forceUsage)
 	return cmd
 }
 
@@ -73,24 +83,28 @@ func hasSecretValue(key string) bool {
 	return strings.ContainsAny(key, ": ") && config.ShownText(key) != key
 }
 
-// setAtBrokers changes settings of brokers. If that lowers a limit, it asks or warns.
-func setAtBrokers(
-	cmd *cobra.Command, a *admin.Conn, t admin.Target, c *command.Confirmation, values map[string]string,
-) ([]clusteradmin.SettingsChange, error) {
-	set := &change.SetSettings{Values: values}
-	plan, err := c.Plan(cmd, a, t, set)
+// changeBrokers applies a change of the brokers' settings, after a question or with warnings if its plan has some. With
+// dryRun, it only prints the plan.
+func changeBrokers(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, c *command.Confirmation, what change.Change, dryRun bool) error {
+	plan, err := c.Plan(cmd, a, f.Target, what)
 	if err != nil {
-		return nil, err
+		return err
+	}
+	if dryRun {
+		cmd.PrintErrln("dry run: nothing was changed")
+		return command.Preview(cmd, f.Output.Value, plan)
 	}
 	unseen, err := c.Settle(cmd, plan, "Change it?")
 	if err != nil {
-		return nil, err
+		return err
 	}
-	_, err = plan.Apply(cmd.Context())
-	if len(set.Changed) > 0 && !c.Yes {
-		unseen.Notify(a)
+	if _, err := plan.Apply(cmd.Context()); err != nil {
+		return err
 	}
-	return set.Changed, err
+	if !c.Yes {
+		unseen.AfterChange().Notify(a)
+	}
+	return nil
 }
 
 func printSettingsChanges(cmd *cobra.Command, format string, values map[string]string, changes []clusteradmin.SettingsChange) error {

@@ -5,14 +5,11 @@ package servercmd
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/change"
-	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/config"
 )
@@ -20,12 +17,13 @@ import (
 func newConfigUnset() *cobra.Command {
 	var f command.ClusterFlags
 	var confirm command.Confirmation
+	var dryRun bool
 	cmd := &cobra.Command{
 		Use:   "unset KEY...",
 		Short: "Discard changes of the brokers' settings",
 		Long: "Discard the values that 'goddard config set' or other tools have given to settings of brokers. Each\n" +
 			"broker returns to the value in its flags, environment or configuration file, or else to the default.\n" +
-			"On a terminal, the command asks for confirmation if a setting limits how many messages are kept.\n\n" +
+			"The command asks, or needs --force, in the same cases as 'goddard config set'.\n\n" +
 			"With --broker, only the value of one broker group or one broker is discarded, and a value of the\n" +
 			"cluster applies again. In a cluster that was started with --join, brokers that do not run follow\n" +
 			"when they start.",
@@ -41,17 +39,9 @@ func newConfigUnset() *cobra.Command {
 				return err
 			}
 			defer done()
-			for _, key := range keys {
-				if !slices.Contains(config.StorageLimits, key) {
-					continue
-				}
-				question := "If " + key + " returns to a lower value, brokers soon delete older messages. Unset it?"
-				if err := confirm.Confirm(cmd, change.Known{Asks: change.AskPerson}, question); err != nil {
-					return err
-				}
-			}
-			ctx := admin.Force(cmd.Context(), confirm.Yes)
-			changes, failed := clusteradmin.UnsetBrokerSettings(ctx, a, f.Target, keys)
+			unset := &change.UnsetSettings{Keys: keys}
+			failed := changeBrokers(cmd, a, &f, &confirm, unset, dryRun)
+			changes := unset.Changed
 			for i, c := range changes {
 				if err := printSettingsChanges(cmd, f.Output.Value, c.New, changes[i:i+1]); err != nil {
 					return err
@@ -61,6 +51,7 @@ func newConfigUnset() *cobra.Command {
 		},
 	}
 	f.AddTo(cmd)
-	confirm.AddForcing(cmd, "make the change even if it removes unread messages")
+	command.DryRunFlag(cmd, &dryRun)
+	confirm.AddForcing(cmd, forceUsage)
 	return cmd
 }

@@ -31,7 +31,7 @@ func (f *queuesFlags) addTo(cmd *cobra.Command, usage string) {
 	f.ClusterFlags.AddTo(cmd)
 	cmd.Flags().Int32VarP(&f.queues, "queues", "q", 0, usage)
 	command.DryRunFlag(cmd, &f.dryRun)
-	f.confirm.AddForcing(cmd, "make the change even if it can put the messages of an ordered topic out of order")
+	f.confirm.AddForcing(cmd, "make the change even if it can put an ordered topic out of order, or hides a topic's history")
 }
 
 // accept returns the plan of a change if it may be applied. A dry run asks nobody, and fails where a script would.

@@ -28,7 +28,8 @@ func newTopicShrink() *cobra.Command {
 			"consumed them, and then removes them.\n\n" +
 			"After Ctrl-C, the queues remain readable. Run the command again to continue. If a group is no longer\n" +
 			"used, delete it, or let it skip the messages with 'goddard offset skip'.\n\n" +
-			"The keys of an ordered topic go to other queues. That needs your consent, unless it is idle and consumed.",
+			"The keys of an ordered topic go to other queues. That needs your consent, unless it is idle and consumed.\n" +
+			"So does the loss of tiered messages, and of those within the topic's own retention time.",
 		Example: "  goddard topic shrink orders --queues 4",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, done, err := f.Open()

@@ -71,7 +71,7 @@ func updateTopic(
 	if err := command.RefuseLoss(plan.Warnings); err != nil && !confirm.Yes {
 		return err
 	}
-	plan.Warnings = plan.Warnings.Without(safety.Unreadable, safety.Unread, safety.LastValues) // --force has accepted these
+	plan.Warnings = plan.Warnings.Without(safety.Unreadable, safety.Unread, safety.LastValues, safety.History) // --force has accepted these
 	ctx := cmd.Context()
 	unseen := plan.Costs()
 	if !dryRun {

@@ -92,7 +92,7 @@ type Plan struct {
 
 // PlanItem is a count in a plan.
 type PlanItem struct {
-	Kind          string `json:"kind" enum:"unread|retries|dead-letters|timed|transactions|keys|clients|stored|again|resend|resent" doc:"what is counted"`
+	Kind          string `json:"kind" enum:"unread|retries|dead-letters|timed|delayed|values|history|transactions|keys|clients|stored|again|resend|resent" doc:"what is counted"`
 	Count         int64  `json:"count" doc:"number of messages, transactions, keys or hosts"`
 	Group         string `json:"group,omitempty" doc:"consumer group that the count is about; absent if it is about none or several"`
 	Topic         string `json:"topic,omitempty" doc:"topic that the count is about; absent unless the plan counts by topic"`

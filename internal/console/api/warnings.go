@@ -15,7 +15,7 @@ type Warned struct {
 }
 
 type warning struct {
-	Kind string `json:"kind" enum:"unreadable|unread|retention|in-use|order|duplicates|no-tier|no-lite|last-values|history|unchecked|loss|refused|transactions|lite-expiry|sends|retries|sending" doc:"kind of the warning, for use by programs"`
+	Kind string `json:"kind" enum:"unreadable|unread|retention|in-use|order|duplicates|no-tier|no-lite|last-values|history|unchecked|loss|refused|transactions|lite-expiry|sends|outage|setting|effect|retries|sending" doc:"kind of the warning, for use by programs"`
 	Text string `json:"text" doc:"description of the consequence for people"`
 }
 

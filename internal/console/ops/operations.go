@@ -105,6 +105,7 @@ func Operations() []*api.Operation {
 			ShownBy("broker").FromBrokers(),
 		api.Operate("DELETE /brokers/{broker}", account.Operator, "forget a missing broker", clusterops.ForgetBroker),
 		api.Operate("PUT /brokers/{broker}/settings", account.Manager, "change a setting of a broker", clusterops.ChangeSetting),
+		api.Operate("DELETE /brokers/{broker}/settings", account.Manager, "unset a setting of a broker", clusterops.UnsetSetting),
 		api.Operate("GET /producers", account.Viewer, "list connected producers", topicops.ListProducers).ShownBy("producers").FromBrokers(),
 
 		api.Operate("GET /users", account.Manager, "list the users of the console", accessops.ListUsers).ShownBy("users"),

@@ -87,6 +87,9 @@ var contractCases = map[string]contractCase{
 	"SetSettings": {of: func(_ *contractRig, n int32) change.Change {
 		return &change.SetSettings{Values: map[string]string{"fileReservedTime": fmt.Sprint(24 * n)}}
 	}},
+	"UnsetSettings": {of: func(_ *contractRig, n int32) change.Change {
+		return &change.UnsetSettings{Keys: []string{pick(n, "fileReservedTime", "maxMessageSize")}}
+	}},
 	"Define": {of: func(c *contractRig, n int32) change.Change {
 		old, err := clusteradmin.ReadDefined(c.Context(), c.conn, whole)
 		c.must(err)

@@ -271,7 +271,7 @@ func TestLiteTopicsNeedBothSettings(t *testing.T) {
 func TestLimitsOfBrokers(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		c := start(t)
-		for hours, want := range map[string]string{"71": "retention", "72": "", "100": ""} {
+		for hours, want := range map[string]string{"71": "retention", "72": "setting", "100": ""} {
 			values := map[string]string{"fileReservedTime": hours}
 			c.expect(hours+" hours", c.plan(&change.SetSettings{Values: values}).Warnings, want)
 		}

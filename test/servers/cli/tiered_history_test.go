@@ -46,8 +46,9 @@ func TestRemovalsNameTieredHistoryFirst(t *testing.T) {
 	g.do("topic create --queues 3 plain")
 	g.do("produce archive --queue broker-a:1 old")
 	g.do("produce plain --queue broker-a:1 old")
+	g.expect(g.admin, "topic shrink archive --queues 1", false, warning)
 	for command, want := range map[string]int{
-		"topic shrink archive --queues 1 --dry-run":         1,
+		"topic shrink archive --queues 1 --force --dry-run": 1,
 		"topic shrink archive --queues 2 --dry-run":         0,
 		"topic shrink plain --queues 1 --dry-run":           0,
 		"topic update archive --queues 1 --force --dry-run": 1,

@@ -167,6 +167,18 @@ var causes = []cause{
 		o.Objects.SetFailing(1)
 		o.single("backupURL=s3://bucket/backups", "backupInterval=1m")
 	}},
+	{findings.BackupFailed, findings.Warning, "the store of backups fails after a success", "", func(o *outage) {
+		o.single("backupURL=s3://bucket/backups", "backupInterval=5m")
+		o.Objects.SetFailing(1)
+	}},
+	{findings.SendsClosed, findings.Error, "all brokers are closed for sends", "", func(o *outage) {
+		o.single()
+		o.run("config set brokerPermission=4 --force")
+	}},
+	{findings.SendsClosed, findings.Notice, "a topic is read-only", "", func(o *outage) {
+		o.single()
+		o.run("topic create archive -q 1 --perm r")
+	}},
 	{findings.MirrorStopped, findings.Error, "a mirror reports that it has stopped", "", func(o *outage) {
 		o.single()
 		o.reportMirror(protocol.MirrorGroup{State: protocol.MirrorStopped})

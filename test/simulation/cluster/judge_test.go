@@ -27,6 +27,7 @@ func (w *world) status() []findings.Finding {
 // lastingKinds are the findings that a run can leave behind on purpose, or that report its recent past.
 var lastingKinds = []findings.Kind{
 	findings.DeadLetters, findings.Undecided, findings.DiskFull, findings.DiskTooSmall, findings.BackupLate, findings.MirrorBehind,
+	findings.BackupFailed,
 }
 
 // judgeStatus waits until the repaired cluster has no finding that the model contradicts. Rule: a cluster that has

@@ -13,11 +13,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/budget/usage"
-	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/console/account"
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/apierror"
 	"github.com/goddard-mq/goddard/internal/console/display"
@@ -157,7 +154,7 @@ func ListBrokers(ctx context.Context, c *api.Call, in *brokersQuery) (*BrokerLis
 
 type brokerQuery struct {
 	Broker string `json:"broker" doc:"address of the broker"`
-	Show   string `json:"show" enum:"changed|all" doc:"which settings to return; changed returns only those that differ from Goddard's defaults or from other brokers; default: changed"`
+	Show   string `json:"show" enum:"changed|all" doc:"which settings to return; changed returns only those that were set, or that differ from Goddard's defaults or from other brokers; default: changed"`
 	Text   string `json:"q" doc:"return only settings whose key or description contains all words of this text, ignoring case"`
 	Key    string `json:"key" doc:"return only the setting with this key, whatever show and q select"`
 	api.ChartQuery
@@ -168,7 +165,7 @@ func (q *brokerQuery) selects(row *SettingRow) bool {
 	if q.Key != "" {
 		return row.Key == q.Key
 	}
-	return (q.Show == "all" || row.Changed || len(row.Others) > 0) && naming.Contains(row.Key+" "+row.Effect, q.Text)
+	return (q.Show == "all" || row.Changed || row.Set || len(row.Others) > 0) && naming.Contains(row.Key+" "+row.Effect, q.Text)
 }
 
 type BrokerPage struct {
@@ -205,24 +202,6 @@ func (p *BrokerPage) setEpochs(ctx context.Context, c *api.Call, n *clusteradmin
 	}
 }
 
-type SettingRow struct {
-	Key     string            `json:"key" doc:"name of the setting"`
-	Value   string            `json:"value" doc:"current value at this broker; secrets are hidden unless you have the role admin"`
-	Default string            `json:"default,omitempty" doc:"Goddard's default value; absent if the default is empty or the console does not know the setting"`
-	Effect  string            `json:"effect,omitempty" doc:"what the setting does; absent if the console does not know the setting"`
-	Values  string            `json:"values,omitempty" doc:"description of the allowed values"`
-	Change  string            `json:"change,omitempty" doc:"when a change of the setting takes effect"`
-	Changed bool              `json:"changed" doc:"true if the value differs from Goddard's default"`
-	Others  map[string]string `json:"others,omitempty" doc:"values of the brokers that have a different value, by broker; absent if no broker differs"`
-}
-
-// ownSettings are keys whose values are different at every broker. They are not compared with those of the others.
-var ownSettings = []string{
-	"brokerName", "brokerId", "brokerRole", "brokerIP1", "brokerIP2", "mappedHost", "mappedPort", "listenPort",
-	"haListenPort", "bindAddress", "haBindAddress", "storePathRootDir", "brokerConfigPath",
-	"startAcceptSendRequestTimeStamp", "storePathCommitLog",
-}
-
 func node(c *api.Call, address string) (*clusteradmin.NodeInfo, error) {
 	for i := range c.Snap.Nodes {
 		if n := &c.Snap.Nodes[i]; n.Addr == address || n.ID == 0 && n.Name == address {
@@ -254,36 +233,11 @@ func ShowBroker(ctx context.Context, c *api.Call, in *brokerQuery) (*BrokerPage,
 	}
 	p.Memory = usage.Decode(n.Table[usage.Key])
 	p.setEpochs(ctx, c, n)
-	all, err := c.Admin.BrokerSettings(ctx, c.Target)
-	if err = c.Partial(err); err != nil {
+	rows, err := settingRows(ctx, c, n)
+	if err != nil {
 		return nil, err
 	}
-	if !c.User.Role.May(account.Manager) {
-		for _, s := range all {
-			for key, value := range s.Values {
-				s.Values[key] = config.Shown(key, value)
-			}
-		}
-	}
-	i := slices.IndexFunc(all, func(s admin.Settings) bool { return s.Addr == n.Addr })
-	if i < 0 {
-		return p, nil
-	}
-	known := map[string]config.Entry{}
-	for _, e := range c.Settings {
-		known[e.Key] = e
-	}
-	for _, key := range slices.Sorted(maps.Keys(all[i].Values)) {
-		row := SettingRow{Key: key, Value: all[i].Values[key], Others: map[string]string{}}
-		if e, found := known[key]; found {
-			row.Default, row.Effect, row.Values, row.Change = e.Default, e.Effect, e.Values, string(e.Change)
-			row.Changed = e.Changed(row.Value)
-		}
-		for _, other := range all {
-			if value, found := other.Values[key]; found && value != row.Value && !slices.Contains(ownSettings, key) {
-				row.Others[other.Server] = value
-			}
-		}
+	for _, row := range rows {
 		if in.selects(&row) {
 			p.Settings = append(p.Settings, row)
 		}
@@ -294,57 +248,4 @@ func ShowBroker(ctx context.Context, c *api.Call, in *brokerQuery) (*BrokerPage,
 		c.NewChart("Disk usage", display.Percent, part, "", watch.SeriesDisk+title),
 	}
 	return p, nil
-}
-
-type settingChange struct {
-	Broker string `json:"broker" doc:"address of the broker"`
-	Key    string `json:"key" need:"true" doc:"name of the setting"`
-	Value  string `json:"value" doc:"new value of the setting; default: the empty text"`
-	All    bool   `json:"all" doc:"true changes the setting at all brokers of the cluster; default: only at this broker"`
-	api.Forcing
-}
-
-func ChangeSetting(ctx context.Context, c *api.Call, in *settingChange) (*api.DoneWarned, error) {
-	n, err := node(c, in.Broker)
-	if err != nil {
-		return nil, err
-	}
-	values := map[string]string{in.Key: in.Value}
-	in.Value = config.Shown(in.Key, in.Value) // for the audit log
-	target := admin.Target{Cluster: c.Target.Cluster, Broker: n.Addr}
-	if in.All {
-		target.Broker = ""
-	}
-	set := &change.SetSettings{Values: values}
-	plan, err := c.ApproveAt(ctx, target, set, in.Answer())
-	if err != nil {
-		return nil, err
-	}
-	_, err = plan.Apply(ctx)
-	changes, warnings := set.Changed, plan.Warnings
-	old := map[string]string{}
-	for _, ch := range changes {
-		old[ch.Server] = config.Shown(in.Key, ch.Old[in.Key])
-	}
-	if len(old) > 0 {
-		c.Note("oldValues", old)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return &api.DoneWarned{Message: outcomeText(c, in.Key, changes), Warned: c.Warn(warnings)}, nil
-}
-
-// outcomeText returns what the brokers have reported about the change of a setting.
-func outcomeText(c *api.Call, key string, changes []clusteradmin.SettingsChange) string {
-	text := c.Say("%s was changed.", key)
-	for _, ch := range changes {
-		if ch.Warning != "" {
-			return c.Say("%s was saved, but: %s.", key, ch.Warning)
-		}
-		if ch.Restart {
-			text = c.Say("%s was changed. It takes effect after a restart of the broker.", key)
-		}
-	}
-	return text
 }

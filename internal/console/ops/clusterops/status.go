@@ -126,7 +126,7 @@ func problemOf(c *api.Call, f findings.Finding) api.Problem {
 		p.Path = "/brokers/" + subject
 	case f.Scope == findings.OfServer:
 		p.Path = "/servers"
-	case f.Kind == findings.BackupLate:
+	case f.Kind == findings.BackupLate, f.Kind == findings.BackupFailed:
 		p.Path = "/backups"
 	case f.Kind == findings.NotChecked, f.Kind == findings.MirrorBehind, f.Kind == findings.MirrorStopped, f.Kind == findings.MirrorConflict:
 		p.Path = ""
