@@ -27,6 +27,8 @@ const (
 	OpImport Op = "import" // replaces role, state, keys and entries
 	// OpConfine replaces the role and the entries, see ConfinedEntries. With Secret, it creates a user that does not exist.
 	OpConfine Op = "confine"
+	// OpReplace replaces the entries, and sets Role and Disabled. With Secret, it also does what OpRotate does.
+	OpReplace Op = "replace"
 )
 
 // Command is a change of a user: the body of CHANGE_USER.
@@ -55,6 +57,9 @@ type Listing struct {
 	Shared  bool   `json:"shared"`
 	LogOnly bool   `json:"logOnly,omitempty"`
 }
+
+// DefaultGrace is the time for which tools keep a replaced key valid.
+const DefaultGrace = 24 * time.Hour
 
 // maxGrace is the longest time for which a replaced key stays valid.
 const maxGrace = 366 * 24 * time.Hour
@@ -97,13 +102,13 @@ func (c *Command) apply(u *User, exists bool, now time.Time) error {
 		return NoUser(c.Name)
 	case exists && c.Op == OpCreate && len(u.Keys) > 0 && u.Secret() != c.Secret: // a user of the console gets its first key
 		return fmt.Errorf("user %s %w", c.Name, ErrExists)
-	case c.Op == OpImport:
+	case c.Op == OpImport, c.Op == OpReplace:
 		u.Entries = nil
 	case c.Op == OpConfine:
 		u.Role = NoRole
 		u.Entries = nil
 	}
-	if creates || c.Op == OpRotate {
+	if creates || c.Op == OpRotate || (c.Op == OpReplace && c.Secret != "") {
 		u.SetSecret(c.Secret, now, c.Grace)
 	}
 	if c.Role != nil {
@@ -113,7 +118,7 @@ func (c *Command) apply(u *User, exists bool, now time.Time) error {
 		u.Disabled = *c.Disabled
 	}
 	switch c.Op {
-	case OpCreate, OpGrant, OpImport, OpConfine:
+	case OpCreate, OpGrant, OpImport, OpConfine, OpReplace:
 		for _, e := range c.Entries {
 			u.Grant(e)
 		}

@@ -238,7 +238,7 @@ func newUserRotate() *cobra.Command {
 	}
 	c.AddTo(cmd)
 	c.secret.addTo(cmd)
-	cmd.Flags().DurationVar(&grace, "grace", 24*time.Hour, "`time` for which the old key still works")
+	cmd.Flags().DurationVar(&grace, "grace", auth.DefaultGrace, "`time` for which the old key still works")
 	cmd.Flags().BoolVarP(&c.confirm.Yes, "yes", "y", false, "with --finish, revoke the old keys even if clients may still use them")
 	cmd.Flags().BoolVar(&finish, "finish", false, "revoke the old keys now")
 	return cmd

@@ -38,13 +38,15 @@ func newClusterApply() *cobra.Command {
 		Short: "Create and change topics, groups and settings as in a file",
 		Long: "Create and change topics, consumer groups and settings as in a YAML or JSON file, and print the\n" +
 			"changes. With -, the file is read from standard input. 'goddard cluster export' writes such a file.\n" +
-			"The users in the file are created if they do not exist, and are never changed.\n\n" +
+			"A user in the file gets exactly its rights and its role.\n\n" +
 			"A key that an entry leaves out gets its default value. Topics, groups and settings that the file\n" +
 			"does not name stay as they are, so nothing is deleted. If the file has a mistake, nothing changes,\n" +
 			"and the error names the line. Removed queues stay readable until they are consumed.\n\n" +
 			"These changes need --force: a retention time or size limit that removes unread messages, more write\n" +
-			"queues than read queues, fewer read queues of a compacted topic, and a change that moves the keys of\n" +
-			"an ordered topic that is in use.",
+			"queues than read queues, fewer read queues of a compacted topic, a change that moves the keys of an\n" +
+			"ordered topic that is in use, and a setting that stops sends. So does leaving out a key that gives\n" +
+			"order, deduplication, a retention time or deliver.to=all, and so do wider rights, another key or the\n" +
+			"enabling of a user that exists.",
 		Example: "  goddard cluster apply cluster.yaml --dry-run\n  goddard cluster apply cluster.yaml",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			command.BeginWork(cmd)
@@ -61,7 +63,7 @@ func newClusterApply() *cobra.Command {
 	}
 	f.AddWithoutBroker(cmd, "text", "json")
 	command.DryRunFlag(cmd, &f.dryRun)
-	cmd.Flags().BoolVar(&f.confirm.Yes, "force", false, "also make changes that lose messages")
+	cmd.Flags().BoolVar(&f.confirm.Yes, "force", false, "also make changes that lose messages, remove a protection or give a user more rights")
 	cmd.Flags().BoolVarP(&f.confirm.Yes, "yes", "y", false, "the same as --force")
 	return cmd
 }
@@ -96,6 +98,11 @@ func (f *applyFlags) run(cmd *cobra.Command, path string) error {
 	if err != nil {
 		return err
 	}
+	userChanges := slices.Concat(users.Missing, users.Differing) // A new administrator comes before the demotion of the last one.
+	plan.Unchanged += users.Unchanged
+	for _, u := range userChanges {
+		plan.Changes = append(plan.Changes, u.Change)
+	}
 	if err := f.define(cmd, a, old, plan); err != nil {
 		return err
 	}
@@ -103,23 +110,20 @@ func (f *applyFlags) run(cmd *cobra.Command, path string) error {
 		a.Notice("%s", strings.TrimSpace(line))
 	}
 	if !f.dryRun {
-		if err := provision.CreateUsers(ctx, a, f.Target, users.Missing); err != nil {
+		if err := provision.ChangeUsers(ctx, a, f.Target, userChanges); err != nil {
 			return fmt.Errorf("topics, groups and settings are as in the file, but not all users: %w", err)
 		}
-	}
-	plan.Unchanged += users.Unchanged
-	for _, u := range users.Missing {
-		plan.Changes = append(plan.Changes, u.Change)
 	}
 	return f.print(cmd, old, plan)
 }
 
-// define applies the settings, topics and groups of a file, or with --dry-run checks them.
+// define applies the settings, topics and groups of a file, or with --dry-run checks them. It changes nothing unless
+// all changes are confirmed, also those of users.
 func (f *applyFlags) define(cmd *cobra.Command, a *admin.Conn, old *clusteradmin.Defined, file *definitions.Plan) error {
 	if len(file.Changes) == 0 {
 		return nil
 	}
-	define := &change.Define{Old: old, New: &file.Definitions}
+	define := &change.Define{Old: old, New: &file.Definitions, Raised: objectionsIn(file)}
 	plan, err := f.confirm.Plan(cmd, a, f.Target, define)
 	if err != nil {
 		return err
@@ -138,7 +142,7 @@ func (f *applyFlags) define(cmd *cobra.Command, a *admin.Conn, old *clusteradmin
 		return err
 	}
 	if objects {
-		return faultsOf(file, define.Objections)
+		return faultsOf(file, define.Objections, plan)
 	}
 	if unconfirmed != nil {
 		return fmt.Errorf("%w: this needs --force", unconfirmed)
@@ -147,14 +151,30 @@ func (f *applyFlags) define(cmd *cobra.Command, a *admin.Conn, old *clusteradmin
 	return nil
 }
 
-// faultsOf returns the objections with their lines in the file.
-func faultsOf(file *definitions.Plan, objections []change.Objection) (faults definitions.Faults) {
+// objectionsIn returns the changes in a file that need consent, whatever the brokers say.
+func objectionsIn(file *definitions.Plan) (all []change.Objection) {
+	seen := map[string]bool{} // A change repeats if its object differs between broker groups.
+	for _, c := range file.Changes {
+		text := safety.Say("%s %s %s", c.Kind, c.Name, c.Objection)
+		if c.Objection != "" && !seen[text.String()] {
+			seen[text.String()] = true
+			all = append(all, change.Objection{What: c.Kind, Name: c.Name, Warning: safety.Warning{Kind: change.Objected, Text: text}})
+		}
+	}
+	return all
+}
+
+// faultsOf returns the objections with their lines in the file, followed by the losses that --force would also accept.
+func faultsOf(file *definitions.Plan, objections []change.Objection, plan *change.Plan) (faults definitions.Faults) {
 	for _, o := range objections {
 		text := o.String() + ": this needs --force"
 		if o.Kind == safety.Unread || o.Kind == safety.Unchecked {
 			text = command.RefuseLoss(safety.Warnings{o.Warning}).Error()
 		}
 		faults = append(faults, definitions.Fault{Line: file.Line(o.What, o.Name), Text: text})
+	}
+	for _, w := range plan.Reasons().Without(change.Objected) {
+		faults = append(faults, definitions.Fault{Text: w.String() + ": this needs --force"})
 	}
 	return faults
 }

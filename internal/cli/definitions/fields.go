@@ -34,11 +34,12 @@ type field[C any] struct {
 
 // kind describes the entries of topics or of groups.
 type kind[C any] struct {
-	noun       string
-	fields     []field[C]
-	create     func(name string) *C // with the defaults
-	checkName  func(name string) error
-	attributes func(*C) *map[string]string
+	noun        string
+	fields      []field[C]
+	create      func(name string) *C // with the defaults
+	checkName   func(name string) error
+	attributes  func(*C) *map[string]string
+	protections func(*C) []protection
 }
 
 func number[C any, N int32 | int64](key string, low, high N, at func(*C) *N) field[C] {
@@ -111,7 +112,7 @@ var permission = field[topicConfig]{"perm", func(c *topicConfig) string {
 const unset = -1
 
 var topics = kind[topicConfig]{
-	noun: "topic", checkName: protocol.CheckTopic,
+	noun: "topic", checkName: protocol.CheckTopic, protections: topicProtections,
 	create: func(name string) *topicConfig {
 		c := protocol.NewTopicConfig(name)
 		c.ReadQueueNums, c.WriteQueueNums = unset, unset
@@ -134,7 +135,7 @@ var topics = kind[topicConfig]{
 }
 
 var groups = kind[groupConfig]{
-	noun: "group", checkName: protocol.CheckGroup, create: protocol.NewSubscriptionGroupConfig,
+	noun: "group", checkName: protocol.CheckGroup, create: protocol.NewSubscriptionGroupConfig, protections: groupProtections,
 	attributes: func(c *groupConfig) *map[string]string { return &c.Attributes },
 	fields: []field[groupConfig]{
 		flag("enable", func(c *groupConfig) *bool { return &c.ConsumeEnable }),

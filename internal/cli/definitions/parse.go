@@ -33,6 +33,7 @@ type entry[C any] struct {
 	name    string
 	config  *C
 	brokers []string // nil: the entry names none
+	keys    []string // has those that the entry gives, without its attributes
 }
 
 type setting struct {
@@ -326,6 +327,7 @@ func readEntry[C any](p *parser, k *kind[C], n *yaml.Node) entry[C] {
 	}
 	e.config = k.create(e.name)
 	for i, key := range keys {
+		e.keys = append(e.keys, key.Value)
 		fields := slices.DeleteFunc(slices.Clone(k.fields), func(f field[C]) bool {
 			return f.key != key.Value && (key.Value != "queues" || f.key != "readQueues" && f.key != "writeQueues")
 		})

@@ -30,6 +30,8 @@ type Change struct {
 	New     bool     `json:"new"`
 	Brokers []string `json:"brokers,omitempty"` // none for a setting
 	Text    string   `json:"change,omitempty"`
+	// Objection says why the change needs consent, or is empty. It follows Kind and Name in a sentence.
+	Objection string `json:"-"`
 }
 
 // Plan compares the file with a cluster. The error is Faults.
@@ -139,6 +141,7 @@ func planEntries[C any, M ~map[string]*C](p *Plan, faults *Faults, k *kind[C], l
 			if c.New {
 				v.config = k.create(e.name)
 			}
+			c.Objection = k.dropped(v.config, e)
 			if c.Text = k.describe(v.config, e.config, c.New); c.New || c.Text != "" {
 				p.Changes = append(p.Changes, c)
 			}

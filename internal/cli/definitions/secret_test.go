@@ -68,27 +68,41 @@ func TestErrorsQuoteNoKey(t *testing.T) {
 	}
 }
 
-func TestUsersThatDifferAreNamed(t *testing.T) {
+func TestUsersThatDiffer(t *testing.T) {
 	t.Parallel()
 	f, err := readUser(t, "secretKey: long-enough-secret\n  produce: [orders]\n  consume: [orders]")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for want, change := range map[string]func(*auth.User){
-		"":             func(*auth.User) {},
-		"(secret key)": func(u *auth.User) { u.Keys[0].Secret = "another-secret" },
-		"(role)":       func(u *auth.User) { u.Role, u.Keys[0].Secret = auth.Admin, "" },
-		"(rights)":     func(u *auth.User) { u.Entries = nil },
+	ledger := auth.Entry{Resource: auth.Resource{Kind: auth.Topic, Name: "ledger"}, Actions: auth.Sub}
+	for _, c := range []struct {
+		situation, differs, objection string
+		change                        func(*auth.User)
+	}{
+		{"the same user", "", "", func(*auth.User) {}},
+		{"a key that is being replaced", "", "", func(u *auth.User) { u.Keys = append([]auth.Key{{Secret: "new-secret"}}, u.Keys...) }},
+		{"another key", "secret key", "would get another secret key", func(u *auth.User) { u.Keys[0].Secret = "another-secret" }},
+		{"no key", "secret key", "would get another secret key", func(u *auth.User) { u.Keys = nil }},
+		{"a role", "role", "", func(u *auth.User) { u.Role = auth.Admin }},
+		{"a further right", "rights", "", func(u *auth.User) { u.Grant(ledger) }},
+		{"a right less", "rights", "would get Sub on Topic:orders", func(u *auth.User) { u.Entries[0].Actions = auth.Pub }},
+		{"a lock", "disabled", "is disabled, and would be enabled", func(u *auth.User) { u.Disabled = true }},
 	} {
 		u := auth.User{Name: "a", Keys: []auth.Key{{Secret: "long-enough-secret"}}}
 		for _, e := range f.users[0].create.Entries {
 			u.Grant(e)
 		}
-		change(&u)
+		c.change(&u)
 		plan, err := f.PlanUsers([]auth.User{u})
-		got := plan.Warnings.Error()
-		if err != nil || (got == "") != (want == "") || !strings.Contains(got, want) || strings.Contains(got, "-secret") {
-			t.Errorf("got %q and %v, want %q without a key", got, err, want)
+		var got UserChange
+		if len(plan.Differing) > 0 {
+			got = plan.Differing[0]
+		}
+		if err != nil || strings.Join(got.Differs, ",") != c.differs || got.Objection != c.objection || strings.Contains(got.Text, "-secret") {
+			t.Errorf("%s: got %q, %q, %q and %v", c.situation, got.Differs, got.Objection, got.Text, err)
+		}
+		if sets := got.Command.Secret != ""; sets != (c.differs == "secret key") {
+			t.Errorf("%s: the key is set: %t", c.situation, sets)
 		}
 	}
 }

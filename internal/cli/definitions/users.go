@@ -17,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
 	"github.com/goddard-mq/goddard/internal/text/textfile"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
 )
 
 const (
@@ -24,7 +25,7 @@ const (
 	maxSecret = 256 // bytes
 )
 
-var userKeys = []string{"name", "secretKey", "secretKeyFile", "role", "produce", "consume", "groups"}
+var userKeys = []string{"name", "secretKey", "secretKeyFile", "role", "disabled", "produce", "consume", "groups"}
 
 // user is a user in the file.
 type user struct {
@@ -34,84 +35,8 @@ type user struct {
 	tagged  bool // is true if secretKey has a tag such as !env
 }
 
-// NewUser is a user that has to be created.
-type NewUser struct {
-	Change
-	Create auth.Command
-}
-
 // HasUsers reports whether the file defines users.
 func (f *File) HasUsers() bool { return len(f.users) > 0 }
-
-// UserPlan compares the users of a file with those that exist.
-type UserPlan struct {
-	Missing   []NewUser
-	Unchanged int
-	// Warnings are about the users that exist. They name no secret key.
-	Warnings Faults
-}
-
-// PlanUsers compares the users of the file with the existing ones. It compares the keys only of those that come with
-// their secrets. The error is Faults.
-func (f *File) PlanUsers(existing []auth.User) (plan UserPlan, err error) {
-	byName := map[string]*auth.User{}
-	for i := range existing {
-		byName[existing[i].Name] = &existing[i]
-	}
-	var faults Faults
-	for _, u := range f.users {
-		name := u.create.Name
-		old := byName[name]
-		switch {
-		case old == nil && u.hasPlaceholder():
-			faults.add(u.line, "user %s: %s: write the key itself after secretKey, or into the file that secretKeyFile names", name, notReplaced)
-		case old == nil:
-			plan.Missing = append(plan.Missing, NewUser{Change{Line: u.line, Kind: "user", Name: name, New: true}, u.create})
-		default:
-			plan.Unchanged++
-			u.compare(old, &plan.Warnings)
-		}
-	}
-	return plan, faults.orNil()
-}
-
-// compare adds warnings about a user that exists.
-func (u *user) compare(old *auth.User, warnings *Faults) {
-	var differs []string
-	known := slices.ContainsFunc(old.Keys, func(k auth.Key) bool { return k.Secret != "" })
-	same := slices.ContainsFunc(old.Keys, func(k auth.Key) bool { return k.Secret == u.create.Secret })
-	if u.hasPlaceholder() {
-		warnings.add(u.line, "user %s: %s: if that text is the user's key, run 'goddard user rotate'", old.Name, notReplaced)
-	} else if known && !same {
-		differs = append(differs, "secret key")
-	}
-	var want auth.User
-	if u.create.Role != nil {
-		want.Role = *u.create.Role
-	}
-	if want.Role != old.Role {
-		differs = append(differs, "role")
-	}
-	for _, e := range u.create.Entries {
-		want.Grant(e)
-	}
-	if !slices.Equal(entryTexts(want.Entries), entryTexts(old.Entries)) {
-		differs = append(differs, "rights")
-	}
-	if len(differs) > 0 {
-		warnings.add(u.line, "user %s differs from the file (%s), but is not changed: use 'goddard user' and 'goddard acl'",
-			old.Name, strings.Join(differs, ", "))
-	}
-}
-
-// entryTexts returns entries in a form that does not depend on their order.
-func entryTexts(entries []auth.Entry) (texts []string) {
-	for _, e := range entries {
-		texts = append(texts, fmt.Sprint(e.Resource, e.Actions, e.Sources, e.Deny, e.Default))
-	}
-	slices.Sort(texts)
-	return texts
-}
 
 // users adds the users in a list to f.
 func (p *parser) users(f *File, list *yaml.Node) {
@@ -164,6 +89,13 @@ func (p *parser) user(n *yaml.Node) user {
 				p.faults.add(key.Line, "%v", err)
 			}
 			u.create.Role = &role
+		case "disabled":
+			text, ok := p.text(key.Value, value)
+			disabled, err := textvalue.Bool(text)
+			if err != nil && ok {
+				p.faults.add(key.Line, "disabled: want true or false")
+			}
+			u.create.Disabled = &disabled
 		case "produce":
 			produce = p.rights(key, value, "Topic:", auth.Pub)
 		case "consume":

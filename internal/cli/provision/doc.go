@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package provision creates what a file of definitions has and a cluster lacks. It changes nothing that exists. Servers
-// use it for --apply, and 'goddard cluster apply' uses it for users. Package definitions reads the file.
+// Package provision creates what a file of definitions has and a cluster lacks. Servers use it for --apply, which changes
+// nothing that exists. 'goddard cluster apply' uses it for users, and also changes them.
 //
-// RocketMQ has no counterpart of this package.
+// Package definitions reads the file. RocketMQ has no counterpart of this package.
 package provision

@@ -6,6 +6,7 @@ package provision
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/admin"
@@ -13,16 +14,16 @@ import (
 	"github.com/goddard-mq/goddard/internal/cli/definitions"
 )
 
-// PlanUsers compares the users of a file with those of the cluster, apart from their keys.
+// PlanUsers compares the users of a file with those of the cluster, including their keys.
 func PlanUsers(ctx context.Context, a *admin.Conn, t admin.Target, file *definitions.File) (definitions.UserPlan, error) {
 	if !file.HasUsers() {
 		return definitions.UserPlan{}, nil
 	}
-	listing, err := accessadmin.Users(ctx, a, t)
+	users, err := accessadmin.CopyUsers(ctx, a, t, auth.Use{})
 	if err != nil {
 		return definitions.UserPlan{}, fmt.Errorf("compare the users of the file with the cluster: %w", err)
 	}
-	return file.PlanUsers(listing.Users)
+	return file.PlanUsers(users)
 }
 
 // createUsers creates the missing users, and warns of the others if they differ from the file.
@@ -34,15 +35,12 @@ func (j *Job) createUsers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := CreateUsers(ctx, j.Conn, j.Target, plan.Missing); err != nil {
+	if err := ChangeUsers(ctx, j.Conn, j.Target, plan.Missing); err != nil {
 		return err
 	}
-	if plan.Unchanged > 0 {
-		// Unlike a tool, a server has the secret keys anyway. If it cannot read them, it warns only of the rest.
-		if users, err := accessadmin.CopyUsers(ctx, j.Conn, j.Target, auth.Use{}); err == nil {
-			withKeys, _ := j.File.PlanUsers(users) // Faults concern missing users.
-			plan.Warnings = withKeys.Warnings
-		}
+	for _, u := range plan.Differing {
+		text := fmt.Sprintf("user %s differs from the file (%s): 'goddard cluster apply' changes it", u.Name, strings.Join(u.Differs, ", "))
+		plan.Warnings = append(plan.Warnings, definitions.Fault{Line: u.Line, Text: text})
 	}
 	if len(plan.Warnings) > 0 {
 		j.Logger.Warn("--apply changes no user that exists", "count", len(plan.Warnings),
@@ -51,11 +49,11 @@ func (j *Job) createUsers(ctx context.Context) error {
 	return nil
 }
 
-// CreateUsers creates users one by one, and stops at the first error.
-func CreateUsers(ctx context.Context, a *admin.Conn, t admin.Target, users []definitions.NewUser) error {
+// ChangeUsers creates or changes users one by one, and stops at the first error.
+func ChangeUsers(ctx context.Context, a *admin.Conn, t admin.Target, users []definitions.UserChange) error {
 	for _, u := range users {
-		if _, err := accessadmin.ChangeUser(ctx, a, t, u.Create); err != nil {
-			return fmt.Errorf("create user %s of line %d: %w", u.Name, u.Line, err)
+		if _, err := accessadmin.ChangeUser(ctx, a, t, u.Command); err != nil {
+			return fmt.Errorf("%s user %s of line %d: %w", u.Command.Op, u.Name, u.Line, err)
 		}
 	}
 	return nil

@@ -18,16 +18,17 @@ func TestApplyRefusesWithTheReason(t *testing.T) {
 	const longer = "topics: [{name: t, queues: 1, attributes: {reserve.time: 720}}, {name: plain, queues: 1}]"
 	must(t, c, longer, "cluster", "apply", "-")
 	for file, want := range map[string]string{
-		"topics: [{name: t, queues: 1, attributes: {reserve.time: 1}}]":        "older than 1 hour, whether or not they were consumed: this needs --force",
-		"topics: [{name: t, queues: 1}]":                                       "older than 72 hours",
-		"topics: [{name: plain, queues: 1, attributes: {reserve.time: 24}}]":   "older than 24 hours",
-		"{topics: [{name: t, queues: 1}], settings: {fileReservedTime: 720}}":  "",
-		"topics: [{name: t, queues: 1, attributes: {reserve.time: 721}}]":      "",
-		"topics: [{name: fresh, queues: 1, attributes: {reserve.time: 1}}]":    "",
-		"topics: [{name: t, queues: 1, attributes: {reserve.tim: 720}}]":       `unknown attribute "reserve.tim": want cleanup.policy, `,
-		"topics: [{name: plain, queues: 1, attributes: {message.type: fifo}}]": "attribute message.type: value is not in set",
-		"settings: {fileReservedTime: -5}":                                     "line 1: setting fileReservedTime: ",
-		"settings: {listenPort: 1}":                                            "line 1: setting listenPort: no request may change",
+		"topics: [{name: t, queues: 1, attributes: {reserve.time: 1}}]":                                       "older than 1 hour, whether or not they were consumed: this needs --force",
+		"topics: [{name: t, queues: 1}]":                                                                      "older than 72 hours",
+		"topics: [{name: plain, queues: 1, attributes: {reserve.time: 24}}]":                                  "older than 24 hours",
+		"{topics: [{name: t, queues: 1}], settings: {fileReservedTime: 720}}":                                 "leaves out (reserve.time: 720): this needs --force",
+		"{topics: [{name: t, queues: 1, attributes: {reserve.time: -1}}], settings: {fileReservedTime: 720}}": "",
+		"topics: [{name: t, queues: 1, attributes: {reserve.time: 721}}]":                                     "",
+		"topics: [{name: fresh, queues: 1, attributes: {reserve.time: 1}}]":                                   "",
+		"topics: [{name: t, queues: 1, attributes: {reserve.tim: 720}}]":                                      `unknown attribute "reserve.tim": want cleanup.policy, `,
+		"topics: [{name: plain, queues: 1, attributes: {message.type: fifo}}]":                                "attribute message.type: value is not in set",
+		"settings: {fileReservedTime: -5}":                                                                    "line 1: setting fileReservedTime: ",
+		"settings: {listenPort: 1}":                                                                           "line 1: setting listenPort: no request may change",
 	} {
 		if s := run(t, c, file, "cluster", "apply", "-", "--dry-run"); (s.code == 0) != (want == "") || !strings.Contains(s.err, want) {
 			t.Errorf("%s: %+v, want %q", file, s, want)

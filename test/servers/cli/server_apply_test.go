@@ -65,7 +65,7 @@ users: [{name: shop, secretKey: another-key-of-the-shop}]`)
 		testrun.Eventually(t, "the log says "+want, func() bool { return strings.Contains(g.stderr.String(), want) })
 	}
 
-	users := fileWith(t, dir, "users.yaml", "users: [{name: shop, secretKey: yet-another-key}, {name: reader, secretKey: the-key-of-a-reader, consume: [orders]}]")
+	users := fileWith(t, dir, "users.yaml", "users: [{name: shop, secretKey: the-key-of-the-shop, produce: [orders]}, {name: reader, secretKey: the-key-of-a-reader, consume: [orders]}]")
 	g.expect(g.admin, "cluster apply --dry-run "+users, true, "user reader would be created\n1 change would be made, 1 unchanged")
 	g.expect(g.admin, "cluster apply "+users, true, "user reader created")
 	g.expect(signing.Credentials{AccessKey: "reader", SecretKey: "the-key-of-a-reader"}, "consume orders --from beginning --max 2", true, "again")
