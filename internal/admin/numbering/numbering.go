@@ -20,7 +20,7 @@ import (
 type Queue = protocol.NumberedQueue
 
 // Errors of Of and Ensure, for errors.Is. A missing topic is a *protocol.Error with the code protocol.TopicNotExist.
-// Other errors usually end when a broker group has a master again.
+// Other errors usually end when a broker group has a master again, or when an ordered topic has finished its growth.
 const (
 	// ErrUnsupported is returned for lite, BatchCQ and system topics, and for a topic with too many queues.
 	ErrUnsupported = protocol.ErrNotNumberable

@@ -65,6 +65,23 @@ func values(records []*kgo.Record) string {
 	return strings.Join(all, " ")
 }
 
+func TestFirstProducerWaitsForAGrowth(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s := single(t)
+		s.run("topic create t -q 2 --order")
+		s.run("topic expand t -q 4 --settle 20s")
+		w := s.dial(0)
+		if err := kerr.ErrorForCode(w.produce("t", 2, numberedBatch(0)).ErrorCode); !kerr.IsRetriable(err) {
+			t.Fatalf("while the topic settles, the result is %v", err)
+		}
+		time.Sleep(25 * time.Second)
+		wantCode(t, "after the growth", w.produce("t", 2, numberedBatch(0)).ErrorCode, nil)
+		if got := s.run("consume t -o body --queue 2"); got != "0\n" {
+			t.Errorf("the queue of partition 2 has %q", got)
+		}
+	})
+}
+
 func TestBatchNeverOvertakesAFailedOne(t *testing.T) {
 	virtual.Test(t, testBatchNeverOvertakesAFailedOne)
 }

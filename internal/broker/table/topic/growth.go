@@ -41,7 +41,7 @@ func updateGrowth(before *Config, next *protocol.TopicConfig, changes Changes) e
 		return nil
 	}
 	earlier := protocol.GrowthOf(before.Attributes)
-	if earlier.Unfinished() || !protocol.Multiplies(before.WriteQueueNums, next.WriteQueueNums) {
+	if earlier.Unfinished() || protocol.IsNumbered(before.Attributes) || !protocol.Multiplies(before.WriteQueueNums, next.WriteQueueNums) {
 		return protocol.Errorf(protocol.SystemError, "%s: the queues of topic %s were changed meanwhile",
 			protocol.ErrWouldReorder, next.TopicName)
 	}

@@ -43,6 +43,9 @@ func (t *Table) setNumbers(h *protocol.SetQueueNumbersHeader) (uint64, error) {
 	if present != h.Previous {
 		return 0, protocol.Errorf(protocol.IllegalOperation, "topic %s: %v", h.Topic, protocol.ErrNumbersChanged)
 	}
+	if before.Growth.Unfinished() { // A record for a new queue would be stored in another partition than it names.
+		return 0, protocol.Errorf(protocol.SystemBusy, "topic %s is growing, and its queues are numbered when it has grown", h.Topic)
+	}
 	numbers, err := protocol.ParseQueueNumbers(h.Numbers)
 	if err != nil {
 		return 0, protocol.Errorf(protocol.InvalidParameter, "topic %s: %v", h.Topic, err)
