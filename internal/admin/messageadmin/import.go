@@ -39,7 +39,8 @@ type FileMessage struct {
 	Line  int
 	Bytes int    // is the length of the line
 	Topic string // to which it was first sent; "" if the line names none
-	// Broker and Queue are where it was stored in Topic. Queue is -1 if that is unknown.
+	// Broker and Queue are where it was stored in Topic. Queue is -1 if that is unknown. For a new queue of a grown
+	// topic, it is the oldest ancestor, which has the earlier messages of the same keys.
 	Broker     string
 	Queue      int32
 	Born       time.Time // zero if the line has no time

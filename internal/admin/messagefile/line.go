@@ -59,6 +59,7 @@ func parse(line []byte) (*Message, error) {
 	m := &Message{Flag: f.number("flag", 0), Born: f.time("bornAt"), Properties: f.properties()}
 	m.Body = f.body(m.Properties[message.PropNoBody] != "")
 	m.Topic, m.Broker, m.Queue = f.text("topic"), f.text("broker"), f.number("queue", -1)
+	m.Queue = f.number("ancestorQueue", m.Queue)
 	m.Stored, _ = time.Parse(time.RFC3339, strings.Trim(values["storedAt"], `"`))
 	if original := f.text("originalTopic"); protocol.IsDeadLetterTopic(m.Topic) || protocol.IsRetryTopic(m.Topic) {
 		m.Topic, m.Broker, m.Queue = cmp.Or(original, m.Topic), "", -1

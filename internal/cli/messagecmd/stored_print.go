@@ -25,6 +25,8 @@ type StoredLine struct {
 	Fault         string            `json:"fault,omitempty"` // why the body is as it was stored
 	Flag          int32             `json:"flag,omitempty"`
 	Tombstone     bool              `json:"tombstone,omitempty"`
+	// AncestorQueue is set in an export, for a new queue of a grown topic. It is the first queue that had the message's key.
+	AncestorQueue *int32 `json:"ancestorQueue,omitempty"`
 	// Binary has the properties that are not UTF-8, in RocketMQ's encoding. JSON strings cannot hold them unchanged.
 	Binary []byte `json:"propertiesBase64,omitempty"`
 }

@@ -99,6 +99,11 @@ func (f *exportFlags) run(cmd *cobra.Command, topic string, queues []client.Queu
 	if spans, err = f.narrow(cmd.Context(), a, topic, queues, spans, &sel); err != nil {
 		return errors.Join(err, missed)
 	}
+	// The route is read after the queues, because it shows a growth before the new queues have messages.
+	route, err := a.TopicRoute(cmd.Context(), topic)
+	if err != nil {
+		return errors.Join(err, missed)
+	}
 	var last messageadmin.LastValues
 	if f.latest {
 		if last, err = messageadmin.FindLastValues(cmd.Context(), a, spans, &sel); err != nil {
@@ -117,7 +122,7 @@ func (f *exportFlags) run(cmd *cobra.Command, topic string, queues []client.Queu
 			if f.latest && !last.Has(m) {
 				continue
 			}
-			line := exportLineOf(m)
+			line := exportLineOf(m, route.FirstQueues())
 			if line.Fault != "" {
 				cmd.PrintErrf("goddard: the body at %s is exported as it is stored: %s\n", m.Place(), line.Fault)
 			}
@@ -167,8 +172,12 @@ func (f *exportFlags) narrow(
 }
 
 // exportLineOf returns the JSON form of a message with each value in one place, so that a script can change or remove it.
-func exportLineOf(m *messageadmin.Stored) messagecmd.StoredLine {
+// firstQueues is the number of queues before the topic has grown, or 0.
+func exportLineOf(m *messageadmin.Stored, firstQueues int32) messagecmd.StoredLine {
 	line := messagecmd.StoredLineOf(m)
+	if firstQueues > 0 && m.QueueID >= firstQueues {
+		line.AncestorQueue = new(m.QueueID % firstQueues)
+	}
 	line.Tombstone = m.IsTombstone()
 	delete(line.System, message.PropUniqueKey)
 	delete(line.System, message.PropTags)
