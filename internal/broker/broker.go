@@ -25,6 +25,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary"
 	"github.com/goddard-mq/goddard/internal/broker/consume/grouprate"
 	"github.com/goddard-mq/goddard/internal/broker/consume/growth"
+	"github.com/goddard-mq/goddard/internal/broker/consume/inorder"
 	"github.com/goddard-mq/goddard/internal/broker/consume/lite"
 	"github.com/goddard-mq/goddard/internal/broker/consume/longpoll"
 	"github.com/goddard-mq/goddard/internal/broker/consume/newqueue"
@@ -143,6 +144,7 @@ type Broker struct {
 	permits      *permit.Rules
 	redirector   *growth.Redirector
 	growth       *growth.Service
+	inOrder      *inorder.Table
 	pop          *pop.Service
 	readers      *readers.List
 	newQueues    *newqueue.Starter
@@ -248,6 +250,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.openAgreements,
 		b.createProducers,
 		b.openSubgroups,
+		b.createInOrder,
 		b.openCanary,
 		b.createGrowth,
 		b.createPermits,

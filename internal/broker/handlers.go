@@ -98,6 +98,7 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 			Groups:  b.groups,
 			Members: b.members,
 			Locks:   b.locks,
+			InOrder: b.inOrder,
 			State:   b.state,
 		},
 		offsets: &clients.OffsetHandler{

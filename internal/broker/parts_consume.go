@@ -20,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary"
 	"github.com/goddard-mq/goddard/internal/broker/consume/coordinate"
 	"github.com/goddard-mq/goddard/internal/broker/consume/growth"
+	"github.com/goddard-mq/goddard/internal/broker/consume/inorder"
 	"github.com/goddard-mq/goddard/internal/broker/consume/lite"
 	"github.com/goddard-mq/goddard/internal/broker/consume/newqueue"
 	"github.com/goddard-mq/goddard/internal/broker/consume/pacing"
@@ -78,6 +79,21 @@ func (b *Broker) hasProgress(name string) bool {
 	return b.groups.Exists(name) || (b.canary != nil && b.canary.Divider().IsLane(name))
 }
 
+// createInOrder creates the part that remembers which groups read in order.
+func (b *Broker) createInOrder(context.Context, *Deps) error {
+	b.inOrder = inorder.New(inorder.Deps{
+		Learnt:  b.learnt,
+		Topics:  b.topics,
+		Groups:  b.groups,
+		Offsets: b.offsets,
+		Locks:   b.locks,
+		Leads:   b.state.Leads,
+		Refusal: b.refusal,
+	})
+	b.state.Add(state.Component{Name: "groups that read in order", Lead: b.inOrder.Lead, Run: b.inOrder.Run})
+	return nil
+}
+
 // openCanary opens the service for consumer lanes.
 func (b *Broker) openCanary(context.Context, *Deps) error {
 	b.canary = canary.Open(canary.Deps{
@@ -88,7 +104,8 @@ func (b *Broker) openCanary(context.Context, *Deps) error {
 		Topics:        b.topics,
 		Groups:        b.groups,
 		Members:       b.members,
-		Locks:         b.locks,
+		InOrder:       b.inOrder,
+		Format:        b.format,
 		Offsets:       b.offsets,
 		Retries:       b.retries,
 		Delay:         b.delay,
@@ -110,7 +127,8 @@ func (b *Broker) createGrowth(context.Context, *Deps) error {
 		Topics:     b.topics,
 		Offsets:    b.offsets,
 		Members:    b.members,
-		Locks:      b.locks,
+		InOrder:    b.inOrder,
+		Prepare:    b.canary.PrepareGrowth,
 		Redirector: b.redirector,
 		Broker:     b.cfg.Load().Identity.Name,
 		Route: func(ctx context.Context, topic string) (*protocol.TopicRouteData, error) {
@@ -127,8 +145,16 @@ func (b *Broker) createGrowth(context.Context, *Deps) error {
 			return b.requireFinished(dataformat.V10)
 		},
 	})
-	b.state.Add(state.Component{Name: "growths of ordered topics", Lead: b.growth.Lead, Run: b.growth.Run})
+	b.state.Add(state.Component{Name: "growths of ordered topics", Run: b.growth.Run})
 	return nil
+}
+
+// allowGrowth returns an error if a topic cannot grow before an upgrade is finished. It may block.
+func (b *Broker) allowGrowth(topic string) error {
+	if b.canary.DividesByQueue(topic) {
+		return b.requireFinished(dataformat.V11)
+	}
+	return b.requireFinished(dataformat.V10)
 }
 
 // fetchRoute returns the route of a topic, or nil if the broker has no name server.
@@ -177,7 +203,14 @@ func (b *Broker) createPermits(_ context.Context, d *Deps) error {
 		Lead:    memory.Lead,
 		Run:     func(ctx context.Context) error { return memory.Run(ctx, rollouts, record) },
 	})
-	b.permits = &permit.Rules{Store: b.store, Rates: b.rates, Divider: b.canary.Divider(), Rollouts: rollouts, Growth: b.growth}
+	b.permits = &permit.Rules{
+		Store:    b.store,
+		Rates:    b.rates,
+		Divider:  b.canary.Divider(),
+		Rollouts: rollouts,
+		Growth:   b.growth,
+		InOrder:  b.inOrder,
+	}
 	return nil
 }
 
@@ -399,6 +432,7 @@ func (b *Broker) createStarter(_ context.Context, d *Deps) error {
 		Topics:     b.topics,
 		Offsets:    b.offsets,
 		Format:     b.format,
+		Learnt:     b.learnt,
 		Alone:      func() bool { return len(b.cfg.Load().Names.Addrs) == 0 },
 		Readers:    b.peers(d).Readers,
 		Refusal:    b.refusal,

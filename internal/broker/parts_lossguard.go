@@ -13,7 +13,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/lossguard"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/stallcheck"
-	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -79,7 +78,7 @@ func (b *Broker) createLossGuard(_ context.Context, d *Deps) error {
 		OtherGroups:     b.view.OtherGroups,
 		UnreadOfExpired: b.broadcasts.UnreadOfExpired,
 		Undecided:       b.transactions.StoredBefore,
-		AllowGrowth:     func() error { return b.requireFinished(dataformat.V10) },
+		AllowGrowth:     b.allowGrowth,
 		Writable:        func() bool { return protocol.CanWrite(b.cfg.Load().Identity.Perm) },
 		Peers: lossguard.Peers{
 			Metadata: d.Metadata,

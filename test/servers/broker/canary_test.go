@@ -16,6 +16,8 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -302,6 +304,54 @@ func TestLaneReturnsOnceAlthoughItsProgressIsLost(t *testing.T) {
 		f.lane.hasOffset(2)
 		time.Sleep(3 * time.Second)
 		f.pulls(f.base, protocol.RetryTopic(f.base.groupName), "c1 c2")
+	})
+}
+
+// The previous release would ignore that a lane takes a new queue with its parent, so both sides could pass a message.
+func TestGrowthBesideAShareWaitsForTheUpgrade(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		cfg := testConfig(t)
+		upgrading(t, vfs.OS, cfg)
+		r := startWith(t, cfg)
+		r.Probe().Format.Finish(dataformat.V10)
+		f := r.family(true)
+		topic := f.base.topicName
+		resize := func(queues int) answer {
+			return f.call(protocol.UpdateAndCreateTopic, topicExt(topic, ext{"order": true, "readQueueNums": queues, "writeQueueNums": queues}))
+		}
+		grows := func(queues int) {
+			t.Helper()
+			if a := resize(queues); a.Code != protocol.Success {
+				t.Fatalf("%d queues: %s", queues, a.Remark)
+			}
+		}
+		wantPhase := func(want protocol.GrowthPhase) {
+			t.Helper()
+			time.Sleep(3 * protocol.DefaultSettle)
+			if got := f.Probe().Topics.Get(topic).Growth.Last().Phase; got != want {
+				t.Fatalf("the growth is %q, want %q", got, want)
+			}
+		}
+		grows(1)
+		f.sends("c1")
+		f.base.ack(f.base.gets("c1")...)
+		grows(2)
+		f.define(nil)
+		time.Sleep(time.Second)
+		f.define(map[string]string{"-lane.filter": "", "+lane.percent": "50"})
+		wantPhase(protocol.GrowthSettling)
+		f.define(map[string]string{"+lane.percent": "0"})
+		wantPhase(protocol.GrowthDone)
+
+		f.define(map[string]string{"+lane.percent": "50"})
+		f.sends("c2")
+		f.refused(resize(4), "the upgrade is not finished")
+		if rows := f.Probe().Subgroups.All(); len(rows) != 1 || strings.Contains(rows[0].Data, "folds") {
+			t.Fatalf("before the upgrade is finished, the lanes are %v", rows)
+		}
+		r.Probe().Format.Finish(dataformat.V11)
+		grows(4)
+		wantPhase(protocol.GrowthDone)
 	})
 }
 

@@ -159,6 +159,102 @@ func TestGrowthLetsALaneAndItsBaseWaitForTheirOwnMessages(t *testing.T) {
 	}
 }
 
+// sendToEach sends the message "EVENT-KEY" to each of some queues. The key is the queue's id modulo 4.
+func (s *soloServer) sendToEach(event string, from, to int) {
+	s.t.Helper()
+	for queue := from; queue < to; queue++ {
+		s.do(fmt.Sprintf("produce orders %s-%d --queue %d", event, queue%4, queue))
+	}
+}
+
+// drain receives and acknowledges for some seconds, and returns the bodies.
+func (p *popper) drain() (bodies []string) {
+	ctx, cancel := context.WithTimeout(p.s.t.Context(), 10*time.Second)
+	defer cancel()
+	for ctx.Err() == nil {
+		batch, err := p.c.Receive(ctx, 32, time.Hour)
+		if deadline, _ := ctx.Deadline(); time.Now().Before(deadline) {
+			p.s.must(err)
+		}
+		for _, m := range batch {
+			bodies = append(bodies, string(m.Body))
+		}
+		p.held = batch
+		p.acks()
+		time.Sleep(100 * time.Millisecond)
+	}
+	return bodies
+}
+
+func TestLaneTakesANewQueueWithItsOldestAncestor(t *testing.T) {
+	t.Parallel()
+	for _, created := range []string{"before the growth", "while the topic settles"} {
+		virtual.Run(t, created, func(t *testing.T) {
+			s := startSolo(t)
+			s.do("topic create orders -q 4 --order")
+			s.do("group create tracking --orderly") // With this name, the hash gives queues to both sides.
+			base := s.popper("tracking", client.FIFO()).gets("")
+			steps := []string{"group create lane --lane-of tracking --lane-percent 50 --lane-fallback never", "topic expand orders -q 8"}
+			if created != "before the growth" {
+				slices.Reverse(steps)
+			}
+			s.do(steps[0])
+			s.do(steps[1])
+			lane := s.popper("lane", client.FIFO()).gets("")
+			s.sendToEach("created", 0, 4)
+			time.Sleep(protocol.DefaultSettle + 5*time.Second)
+			s.sendToEach("paid", 4, 8)
+			s.do("topic expand orders -q 16")
+			time.Sleep(protocol.DefaultSettle + 5*time.Second)
+			s.sendToEach("shipped", 12, 16)
+			total := 0
+			for _, side := range []*popper{lane, base} {
+				byKey := map[string][]string{}
+				for _, body := range side.drain() {
+					event, key, _ := strings.Cut(body, "-")
+					byKey[key] = append(byKey[key], event)
+				}
+				for key, events := range byKey {
+					if got := strings.Join(events, " "); got != "created paid shipped" {
+						t.Errorf("a side gets %q of key %s", got, key)
+					}
+				}
+				if len(byKey) == 0 {
+					t.Error("a side gets no key")
+				}
+				total += len(byKey)
+			}
+			if total != 4 {
+				t.Errorf("the sides get %d keys, want 4", total)
+			}
+		})
+	}
+}
+
+func TestImportKeepsTheOrderOfAGrownTopic(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s := startOrdered(t, "")
+		s.do("produce orders created --queue 1")
+		s.do(doubleOrders)
+		s.settle()
+		s.do("produce orders paid --queue 3")
+		s.do("produce orders other --queue 2")
+		s.do("topic expand orders -q 8")
+		time.Sleep(protocol.DefaultSettle + 5*time.Second)
+		s.do("produce orders shipped --queue 7")
+		lines := s.do("topic export orders")
+		s.do("topic create copy -q 8 --order")
+		if out, code := s.try(lines, "topic", "import", "copy", "-n", s.host()); code != exitOK {
+			t.Fatal(out)
+		}
+		for queue, want := range []string{"other\n", "created\npaid\nshipped\n"} {
+			if got := s.do(fmt.Sprint("consume copy -o body --queue ", queue)); got != want {
+				t.Errorf("queue %d of the copy has %q, want %q", queue, got, want)
+			}
+		}
+	})
+}
+
 func TestGrowthKeepsTheDeduplicationWindow(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		s := startOrdered(t, "--dedup-window 10m --dedup-by key")

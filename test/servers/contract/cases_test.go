@@ -296,9 +296,11 @@ var cases = []tableCase{{
 }, {
 	table: "growths of ordered topics", stateless: "they are an attribute of their topic",
 }, {
+	table: "groups that read in order", stateless: "they are learnt facts",
+}, {
 	table: "closed queues", stateless: "they are an attribute of their topic",
 }, {
-	table: "offsets in new queues", stateless: "they are ordinary consumer offsets",
+	table: "offsets in new queues", stateless: "they are ordinary consumer offsets, and learnt facts",
 }, {
 	table:  "marks of lost tails",
 	change: func(s *subject) { s.sendAll("tail") },

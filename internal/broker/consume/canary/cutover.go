@@ -69,6 +69,7 @@ func (r *reconciler) create(name string, d protocol.LaneDefinition) error {
 	e.Lane.Name = name
 	e.Orderly = r.readsInOrder(d.Base, name)
 	e.Lane.Exact = r.hasExactShares(d.Base)
+	e.Lane.Folds = r.foldsFor(d.Base)
 	return r.beginPeriod(e, ruleOf(d, e.Orderly))
 }
 

@@ -58,12 +58,13 @@
 // Each master stores the actual state of its lanes in a subgroup.Table. All progress is in that table and in the
 // consumer offsets, so a new master continues where the previous master has stopped.
 //
-// A single background goroutine changes the state of the lanes. The exceptions are Service.RemoveGroup and
-// Service.PrepareReset, which run on the goroutine of the request.
+// A single background goroutine changes the state of the lanes. The exceptions are Service.RemoveGroup,
+// Service.PrepareReset and Service.PrepareGrowth, which run on the goroutine of their caller.
 //
 // # Where to start reading
 //
 //   - reconcile.go compares the state of each lane with its definition, and moves the lane to its next state.
 //   - cutover.go changes rules. For groups that consume in order, order.go keeps the order across such a change.
+//   - growth.go keeps the keys of a topic with their group when the topic gets more queues.
 //   - stop.go ends the rule of a lane, and retire.go removes deleted lanes.
 package canary

@@ -123,7 +123,9 @@ func (e *entry) confine(end int64) (changed bool) {
 	reassigned := e.Lane.Reassigned.Within(-1, end)
 	changed = changed || !maps.EqualFunc(reassigned, e.Lane.Reassigned, slices.Equal)
 	e.Lane.Reassigned = reassigned
-	return changed
+	folds, moved := e.Lane.Folds.Confined(end)
+	e.Lane.Folds = folds
+	return changed || moved
 }
 
 // view is the decoded form of the lanes in one version of the table of subgroups. It is never modified.

@@ -10,22 +10,21 @@ package canary
 import (
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
 	"github.com/goddard-mq/goddard/internal/broker/consume/subgroup"
 	"github.com/goddard-mq/goddard/internal/store"
 )
 
-// readsInOrder reports whether a lane or another group of its family is declared as orderly, or has members that lock
-// queues or pop in order.
+// readsInOrder reports whether a lane or another group of its family is declared as orderly, or is known to read
+// one of its topics in order.
 func (s *Service) readsInOrder(base, lane string) bool {
 	for _, groupName := range append(s.groupsOf(base), lane) {
 		g := s.d.Groups.Get(groupName)
 		e := s.view().lanes[groupName]
 		known := (g != nil && g.ConsumeMessageOrderly) || (e != nil && e.Orderly)
-		popsInOrder := func(topic string) bool { return s.pop.Ordered(groupName, topic) }
-		if known || s.d.Locks.Ordered(groupName, nil, time.Now()) || slices.ContainsFunc(s.topicsOf(groupName), popsInOrder) {
+		inOrder := func(topic string) bool { return s.d.InOrder.Reads(topic, groupName) }
+		if known || s.d.InOrder.Locks(groupName) || slices.ContainsFunc(s.topicsOf(groupName), inOrder) {
 			return true
 		}
 	}

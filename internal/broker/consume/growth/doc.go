@@ -13,10 +13,12 @@
 //
 // # State
 //
-// The only stored state is the topic's attribute protocol.AttrGrowth, which lists the growths so far. It changes in one
-// step with the number of queues, and is replicated, mirrored and backed up with the topic. Requests cannot write it.
-// Any other change of the number of writable queues removes it. A definition from the controllers never takes back
-// a phase or the ends (topic.Table.Swap). The attribute needs data format 10, and protocol.MaxGrownQueues limits its size.
+// The only stored state of this package is the topic's attribute protocol.AttrGrowth, which lists the growths so far.
+// It changes in one step with the number of queues, and is replicated, mirrored and backed up with the topic. Requests
+// cannot write it. Any other change of the number of writable queues removes it. A definition from the controllers never
+// takes back a phase or the ends (topic.Table.Swap).
+//
+// The attribute needs data format 10, and protocol.MaxGrownQueues limits its size.
 // The route carries the first number of queues, so the gRPC endpoint gets that and the present number together.
 //
 // Package lossguard decides which request begins a growth, whichever tool has sent it. It refuses the other changes that
@@ -41,16 +43,16 @@
 // A reader that wants order gets nothing from a child until it has finished each ancestor up to its recorded end
 // (Service.Unfinished, a rule of package permit). Nothing is remembered about that: each read compares the reader's offsets
 // with the ends. So a reset makes a group wait again, and a member of a group with deliver.to=all waits by itself.
-//   - A reader wants order if its group is declared as orderly or holds locks, or if it pops in order. A restart loses the
-//     locks. So for 25 s after it, a group also waits if it may have push consumers, and has committed an offset in the
-//     ancestor. Tools commit none. Slaves copy locks and offsets, and apply the same rule.
+//   - A reader wants order if its group is declared as orderly or has locked queues (package inorder), or if it pops in
+//     order. While that is unknown, as during an upgrade, a group waits if it may have push consumers, and has committed
+//     an offset in the ancestor. Tools commit none. Slaves copy these facts and the offsets, and apply the same rule.
 //   - Clients in the mode BROADCASTING have no offsets at the broker, and never wait.
 //   - Expired messages count as finished. So do those that the reader's filter or lane passes over, even if its client
 //     does not commit an offset behind them.
 //   - A reader without an offset in an ancestor waits until it has one, which its first pull or pop there gives it.
 //   - An end above the ancestor's present end, as after a power failure, counts as the present end.
 //   - A reader that waits is tried again after Pause. A pop of any queue passes over only the children that wait.
-//   - A cut-over of consumer lanes releases a child only after its parent (package canary).
+//   - A consumer lane takes a child with its ancestors, and a cut-over releases it only after them (package canary).
 //
 // # Limits
 //

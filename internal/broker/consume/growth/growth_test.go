@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/consume/inorder"
+	"github.com/goddard-mq/goddard/internal/broker/state/learnt"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -22,21 +24,29 @@ import (
 type master struct {
 	*brokerparts.Parts
 	*Service
-	routeLost atomic.Bool
+	routeLost, unprepared atomic.Bool
+	locks                 *group.Locks
 }
 
 func run(t *testing.T, situation string, test func(m *master)) {
 	brokerparts.Run(t, situation, func(p *brokerparts.Parts) {
-		m := &master{Parts: p}
+		m := &master{Parts: p, locks: group.NewLocks(func() time.Duration { return time.Minute })}
+		inOrder := inorder.Deps{Learnt: p.Learnt, Topics: p.Topics, Groups: p.Groups, Locks: m.locks, Leads: p.State.Leads}
 		m.Service = New(Deps{
 			Logger:     p.Logger,
 			Store:      p.Store,
 			Topics:     p.Topics,
 			Offsets:    p.Offsets,
 			Members:    p.Members,
-			Locks:      group.NewLocks(func() time.Duration { return time.Minute }),
+			InOrder:    inorder.New(inOrder),
 			Redirector: &Redirector{Topics: p.Topics},
 			Ready:      func() error { return nil },
+			Prepare: func(string, int32) error {
+				if m.unprepared.Load() {
+					return errors.New("a lane is not saved")
+				}
+				return nil
+			},
 			Route: func(context.Context, string) (*protocol.TopicRouteData, error) {
 				if m.routeLost.Load() {
 					return nil, errors.New("no name server")
@@ -111,6 +121,16 @@ func TestPhases(t *testing.T) {
 		m.Pass(time.Second)
 		m.want("2:3+5", "3")
 	})
+	run(t, "the children open only when the lanes are prepared", func(m *master) {
+		m.unprepared.Store(true)
+		m.grow(4)
+		m.Go(m.Service.Run)
+		m.Pass(10 * time.Minute)
+		m.want("2:settling-1m0s", "1")
+		m.unprepared.Store(false)
+		m.Pass(2 * time.Minute)
+		m.want("2:3+5", "3")
+	})
 	run(t, "a master starts in the phase opening", func(m *master) {
 		m.PutTopic("orders", 4, 4, protocol.AttrGrowth+"=2:opening")
 		m.want("2:opening", "3")
@@ -130,7 +150,15 @@ func TestPhases(t *testing.T) {
 
 func TestWhoWaits(t *testing.T) {
 	t.Parallel()
-	lock := func(m *master) { m.d.Locks.Lock("g", "app", []protocol.MessageQueue{{Topic: "orders"}}, time.Now()) }
+	lock := func(m *master) { m.locks.Lock("g", "app", []protocol.MessageQueue{{Topic: "orders"}}, time.Now()) }
+	expired := func(m *master) {
+		lock(m)
+		m.d.InOrder.NoteOrdered("orders", "g")
+		m.Pass(time.Hour)
+	}
+	presume := func(m *master) {
+		m.Learnt.Set(learnt.Key{Kind: learnt.ReadsInOrder, Topic: "orders", Group: "g"}, "presumed")
+	}
 	for situation, row := range map[string]struct {
 		growth   string
 		queue    int32
@@ -140,28 +168,28 @@ func TestWhoWaits(t *testing.T) {
 		prepare  func(*master)
 		waits    bool
 	}{
-		"declared as orderly":          {offsets: []int64{3, 4}, declared: true, waits: true},
-		"parent finished":              {offsets: []int64{0, 5}, declared: true},
-		"no offset in the parent":      {declared: true, waits: true},
-		"an offset only elsewhere":     {offsets: []int64{3}, declared: true, waits: true},
-		"an old queue":                 {queue: 1, declared: true},
-		"not orderly":                  {offsets: []int64{0, 0}},
-		"locks":                        {offsets: []int64{0, 0}, prepare: lock, waits: true},
-		"pops":                         {mode: Pops, prepare: lock},
-		"pops in order":                {mode: PopsInOrder, waits: true},
-		"broadcasts":                   {mode: Broadcasts, declared: true},
-		"expired":                      {declared: true, prepare: func(m *master) { m.Purge("orders") }},
-		"ends not recorded":            {growth: "2:opening", offsets: []int64{3, 5}, declared: true, waits: true},
-		"end above that of the queue":  {growth: "2:9+9", offsets: []int64{3, 5}, declared: true},
-		"grandparent not finished":     {growth: "2:3+5/4:3+5+0+0", queue: 7, offsets: []int64{3, 4}, declared: true, waits: true},
-		"locks are not renewed yet":    {offsets: []int64{0, 0}, prepare: func(m *master) { m.Must(m.Lead()) }, waits: true},
-		"a tool reads after a restart": {prepare: func(m *master) { m.Must(m.Lead()) }},
-		"reset":                        {offsets: []int64{3, 5}, declared: true, prepare: func(m *master) { m.Offsets.Reset("orders", "g", 1, 2) }, waits: true},
+		"declared as orderly":         {offsets: []int64{3, 4}, declared: true, waits: true},
+		"parent finished":             {offsets: []int64{0, 5}, declared: true},
+		"no offset in the parent":     {declared: true, waits: true},
+		"an offset only elsewhere":    {offsets: []int64{3}, declared: true, waits: true},
+		"an old queue":                {queue: 1, declared: true},
+		"not orderly":                 {offsets: []int64{0, 0}},
+		"locks":                       {offsets: []int64{0, 0}, prepare: lock, waits: true},
+		"pops":                        {mode: Pops, prepare: lock},
+		"pops in order":               {mode: PopsInOrder, waits: true},
+		"broadcasts":                  {mode: Broadcasts, declared: true},
+		"expired":                     {declared: true, prepare: func(m *master) { m.Purge("orders") }},
+		"ends not recorded":           {growth: "2:opening", offsets: []int64{3, 5}, declared: true, waits: true},
+		"end above that of the queue": {growth: "2:9+9", offsets: []int64{3, 5}, declared: true},
+		"grandparent not finished":    {growth: "2:3+5/4:3+5+0+0", queue: 7, offsets: []int64{3, 4}, declared: true, waits: true},
+		"locks have expired":          {offsets: []int64{0, 0}, prepare: expired, waits: true},
+		"order is presumed":           {offsets: []int64{0, 0}, prepare: presume, waits: true},
+		"a tool reads meanwhile":      {prepare: presume},
+		"reset":                       {offsets: []int64{3, 5}, declared: true, prepare: func(m *master) { m.Offsets.Reset("orders", "g", 1, 2) }, waits: true},
 	} {
 		run(t, situation, func(m *master) {
 			m.PutTopic("orders", 8, 8, protocol.AttrGrowth+"="+cmp.Or(row.growth, "2:3+5"))
 			m.Commit("orders", "g", row.offsets...)
-			m.Pass(lockRenewal)
 			if row.prepare != nil {
 				row.prepare(m)
 			}

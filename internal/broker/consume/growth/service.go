@@ -11,10 +11,10 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
+	"github.com/goddard-mq/goddard/internal/broker/consume/inorder"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
@@ -33,12 +33,15 @@ type Deps struct {
 	Topics     *topic.Table
 	Offsets    *offset.Table
 	Members    *group.Members
-	Locks      *group.Locks
+	InOrder    *inorder.Table
 	Redirector *Redirector
 	// Broker is the name of this broker group.
 	Broker string
 	// Ready returns an error unless the broker may advance growths now. It may block.
 	Ready func() error
+	// Prepare is called before the new queues of a topic take their own messages, with the number of queues before the
+	// growth. It may block. After an error, the topic settles again.
+	Prepare func(topic string, queues int32) error
 	// Route returns the route of a topic that clients get now, or nil if the broker has no name server.
 	Route func(ctx context.Context, topic string) (*protocol.TopicRouteData, error)
 }
@@ -48,8 +51,6 @@ type Service struct {
 	d     Deps
 	wake  chan struct{}
 	fault faultlog.Fault
-	// started is since when clients can renew the locks that a restart has lost.
-	started atomic.Pointer[time.Time]
 
 	// mu guards changed, which has the growing topics that Run has not seen yet. No other lock is taken while it is held.
 	mu      sync.Mutex
@@ -64,17 +65,7 @@ type timing struct {
 
 // New returns a Service.
 func New(d Deps) *Service {
-	s := &Service{d: d, wake: make(chan struct{}, 1), changed: map[string]*timing{}}
-	s.started.Store(new(time.Now()))
-	return s
-}
-
-// Lead implements state.Component.Lead.
-func (s *Service) Lead() error {
-	if time.Since(*s.started.Load()) < 2*lockRenewal { // A broker that has run longer has the locks of the last master.
-		s.started.Store(new(time.Now()))
-	}
-	return nil
+	return &Service{d: d, wake: make(chan struct{}, 1), changed: map[string]*timing{}}
 }
 
 // Changed must be called after a topic was created or changed. It does not block.
@@ -171,6 +162,9 @@ func (s *Service) checkRoute(ctx context.Context, t *topic.Config) error {
 func (s *Service) finish(t *topic.Config) error {
 	name, step := t.TopicName, t.Growth.Last()
 	if step.Phase == protocol.GrowthSettling {
+		if err := s.d.Prepare(name, step.From); err != nil {
+			return err
+		}
 		s.d.Redirector.hold(name, true)
 	}
 	if err := s.d.Topics.AdvanceGrowth(t, protocol.GrowthStep{From: step.From, Phase: protocol.GrowthOpening}); err != nil {

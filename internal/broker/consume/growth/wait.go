@@ -12,12 +12,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-const (
-	// Pause is the time after which a reader that waits is tried again.
-	Pause = 250 * time.Millisecond
-	// lockRenewal is the interval at which clients renew their locks, with a margin.
-	lockRenewal = 25 * time.Second
-)
+// Pause is the time after which a reader that waits is tried again.
+const Pause = 250 * time.Millisecond
 
 // Mode is how a reader asks for messages.
 type Mode uint8
@@ -79,15 +75,16 @@ func (s *Service) Unfinished(r Reader, q store.QueueName) iter.Seq[Span] {
 			if end >= 0 && from >= end {
 				continue
 			}
-			if !s.wantsOrder(r, committed) || !yield(Span{Queue: id, From: from, End: end}) {
+			if !s.wantsOrder(r, q.Topic, committed) || !yield(Span{Queue: id, From: from, End: end}) {
 				return
 			}
 		}
 	}
 }
 
-// wantsOrder reports whether a reader waits for ancestors. committed is true if it has committed an offset in the ancestor.
-func (s *Service) wantsOrder(r Reader, committed bool) bool {
+// wantsOrder reports whether a reader waits for the ancestors in a topic. committed is true if it has committed an
+// offset in the ancestor.
+func (s *Service) wantsOrder(r Reader, topic string, committed bool) bool {
 	name := r.Group.GroupName
 	if r.Mode != Pulls {
 		return r.Mode == PopsInOrder || r.Group.ConsumeMessageOrderly
@@ -96,11 +93,11 @@ func (s *Service) wantsOrder(r Reader, committed bool) bool {
 	if members != nil && (members.Model == protocol.Broadcasting || members.Coordinated()) {
 		return false
 	}
-	if r.Group.ConsumeMessageOrderly || s.d.Locks.Ordered(name, nil, time.Now()) {
+	if r.Group.ConsumeMessageOrderly || s.d.InOrder.Reads(topic, name) {
 		return true
 	}
 	mayLock := committed && (members == nil || members.Type == protocol.ConsumePassively)
-	return mayLock && time.Since(*s.started.Load()) < lockRenewal
+	return mayLock && s.d.InOrder.Unknown(topic, name)
 }
 
 // HasPulled reports whether the pulls of a reader have passed the end of a span in a topic. Its client may then have got

@@ -4,67 +4,148 @@
 package newqueue
 
 // A client in the mode BROADCASTING keeps its own offsets. It learns of a new queue up to a minute after the producers,
-// and then starts at its end. So the master remembers which of these clients were connected when the queue appeared, and
+// and then starts at its end. So the master stores which of these clients were connected when the queue appeared, and
 // answers the first pull of each with the offset at which the queue has begun.
 
 import (
-	"slices"
+	"encoding/json"
 	"sync/atomic"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/state/learnt"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// awaitTime is how long the master waits for the first pull of a client.
-const awaitTime = 10 * time.Minute
+const (
+	// awaitTime is how long a master waits for the first pull of a client. A new master begins it again.
+	awaitTime = 10 * time.Minute
+	// expiryPause is the time between two removals of the clients that have not come.
+	expiryPause = time.Minute
+)
 
-// growth is a change that has added queues to a topic.
-type growth struct {
-	from   int32   // the id of the first new queue
-	starts []int64 // the first new offset of each new queue
-	// pulled has the ids of the new queues that each awaited client has pulled. Starter.mu guards it.
-	pulled map[protocol.Broadcaster]map[int32]bool
+// newQueues is a range of queues that a client has not pulled yet. A fact of the kind learnt.AwaitedBroadcaster has a list.
+type newQueues struct {
+	First int32 `json:"first"`
+	Last  int32 `json:"last"`
+	Start int64 `json:"start"` // is the first new offset of each queue
 }
 
-// growths holds the recent growths by topic. Starter.mu guards the map.
-type growths struct {
-	byTopic map[string][]*growth
-	count   atomic.Int64 // while it is 0, pulls take no lock
+// broadcasters holds the clients that a master waits for.
+type broadcasters struct {
+	facts *learnt.Table
+	any   atomic.Bool // while it is false, pulls take no lock
+
+	// mu guards until, and is held while a fact changes.
+	mu    vsync.Mutex
+	until map[learnt.Key]time.Time
 }
 
-// await remembers the clients that must read the queues of a topic from an id on, each from its offset in starts.
-func (s *Starter) await(name string, from int32, starts []int64, clients []protocol.Broadcaster) {
-	if len(clients) == 0 || len(starts) == 0 {
-		return
+func keyOf(topic string, c protocol.Broadcaster) learnt.Key {
+	return learnt.Key{Kind: learnt.AwaitedBroadcaster, Topic: topic, Group: c.Group, Name: c.Client}
+}
+
+// lead takes over the clients of the last master.
+func (b *broadcasters) lead() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	clear(b.until)
+	for key := range b.facts.Of(learnt.AwaitedBroadcaster) {
+		b.until[key] = time.Now().Add(awaitTime)
 	}
-	g := &growth{from: from, starts: starts, pulled: map[protocol.Broadcaster]map[int32]bool{}}
+	b.any.Store(len(b.until) > 0)
+}
+
+// await stores that clients must read some queues of a topic from their start, and reports whether there are any.
+func (b *broadcasters) await(topic string, queues []newQueues, clients []protocol.Broadcaster) bool {
+	if len(clients) == 0 || len(queues) == 0 {
+		return false
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	for _, c := range clients {
-		g.pulled[c] = map[int32]bool{}
+		key := keyOf(topic, c)
+		b.until[key] = time.Now().Add(awaitTime)
+		b.putLocked(key, append(b.getLocked(key), queues...))
 	}
-	all := &s.growths
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	all.byTopic[name] = append(all.byTopic[name], g)
-	all.count.Add(1)
-	time.AfterFunc(awaitTime, func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		all.byTopic[name] = slices.DeleteFunc(all.byTopic[name], func(other *growth) bool { return other == g })
-		if len(all.byTopic[name]) == 0 {
-			delete(all.byTopic, name)
-		}
-		all.count.Add(-1)
-	})
+	return true
 }
 
-// awaitInNewQueues is called before a topic gets more queues. A queue that was removed earlier may have old messages.
-func (s *Starter) awaitInNewQueues(name string, from, to int32) {
-	var starts []int64
+// arrive ends the wait for a client in a queue. It returns the offset at which the client must begin, if it was awaited.
+func (b *broadcasters) arrive(key learnt.Key, queue int32) (start int64, awaited bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if time.Now().After(b.until[key]) {
+		return 0, false
+	}
+	var rest []newQueues
+	for _, q := range b.getLocked(key) {
+		if queue < q.First || queue > q.Last {
+			rest = append(rest, q)
+			continue
+		}
+		if !awaited { // A queue that was added twice counts from the first time.
+			start, awaited = q.Start, true
+		}
+		if q.First < queue {
+			rest = append(rest, newQueues{First: q.First, Last: queue - 1, Start: q.Start})
+		}
+		if queue < q.Last {
+			rest = append(rest, newQueues{First: queue + 1, Last: q.Last, Start: q.Start})
+		}
+	}
+	if awaited {
+		b.putLocked(key, rest)
+	}
+	return start, awaited
+}
+
+// expire removes the clients that have not come in time.
+func (b *broadcasters) expire() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for key, until := range b.until {
+		if time.Now().After(until) {
+			b.putLocked(key, nil)
+		}
+	}
+}
+
+// getLocked returns the queues of a client. An invalid value counts as none.
+func (b *broadcasters) getLocked(key learnt.Key) (queues []newQueues) {
+	value, ok := b.facts.Get(key)
+	if !ok || json.Unmarshal([]byte(value), &queues) != nil {
+		return nil
+	}
+	return queues
+}
+
+// putLocked replaces the queues of a client. Without queues, it removes the client.
+func (b *broadcasters) putLocked(key learnt.Key, queues []newQueues) {
+	if len(queues) == 0 {
+		delete(b.until, key)
+		b.facts.Delete(key)
+	} else {
+		value, _ := json.Marshal(queues) // Numbers cause no error.
+		b.facts.Set(key, string(value))
+	}
+	b.any.Store(len(b.until) > 0)
+}
+
+// awaitInNewQueues is called before a topic gets more queues, and reports whether it has awaited a client. A queue that
+// was removed earlier may have old messages.
+func (s *Starter) awaitInNewQueues(name string, from, to int32) bool {
+	var queues []newQueues
 	for id := from; id < min(to, protocol.MaxQueues); id++ {
 		_, end := s.d.Store.QueueRange(name, id)
-		starts = append(starts, max(end, 0))
+		start := max(end, 0)
+		if n := len(queues); n > 0 && queues[n-1].Start == start {
+			queues[n-1].Last = id
+		} else {
+			queues = append(queues, newQueues{First: id, Last: id, Start: start})
+		}
 	}
-	s.await(name, from, starts, s.d.Local.Broadcasters(name))
+	return s.broadcasters.await(name, queues, s.d.Local.Broadcasters(name))
 }
 
 // awaitInNewTopic is called for a topic that is new at this broker group. It leaves out the clients that it has got before.
@@ -76,27 +157,22 @@ func (s *Starter) awaitInNewTopic(name string, queues int32, clients []protocol.
 			added = append(added, c)
 		}
 	}
-	if len(added) > 0 {
-		s.await(name, 0, make([]int64, max(min(queues, protocol.MaxQueues), 0)), added)
+	if queues > 0 {
+		s.broadcasters.await(name, []newQueues{{Last: min(queues, protocol.MaxQueues) - 1}}, added)
 	}
 }
 
-// AwaitsBroadcasters reports whether MissedStart can return true.
-func (s *Starter) AwaitsBroadcasters() bool { return s.growths.count.Load() > 0 }
+// AwaitsBroadcasters reports whether MissedStart has to be called.
+func (s *Starter) AwaitsBroadcasters() bool { return s.broadcasters.any.Load() && s.d.State.Leads() }
 
 // MissedStart is called for each pull of a client in the mode BROADCASTING. If that is its first one in a new queue, and
 // begins too late, MissedStart returns the offset at which the client must begin.
 func (s *Starter) MissedStart(client protocol.Broadcaster, name string, queue int32, offset int64) (start int64, missed bool) {
-	first, _ := s.d.Store.QueueRange(name, queue)
-	start = offset
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, g := range s.growths.byTopic[name] {
-		pulled, awaited := g.pulled[client]
-		if i := int(queue - g.from); awaited && i >= 0 && i < len(g.starts) && !pulled[queue] {
-			pulled[queue] = true
-			start = min(start, max(g.starts[i], first))
-		}
+	start, awaited := s.broadcasters.arrive(keyOf(name, client), queue)
+	if !awaited {
+		return offset, false
 	}
+	first, _ := s.d.Store.QueueRange(name, queue)
+	start = min(offset, max(start, first))
 	return start, start < offset
 }

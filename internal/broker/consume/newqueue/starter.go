@@ -16,17 +16,19 @@
 // Without controllers, nobody has told a new broker group of lanes, broadcasting groups and lite groups. So it also
 // copies their settings from the others (definitions.go).
 //
-// The package has no stored state of its own. RocketMQ has no counterpart.
+// Package learnt stores the awaited clients and the unsettled topics for the next master. RocketMQ has no counterpart.
 package newqueue
 
 import (
 	"context"
 	"log/slog"
 	"sync"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/broadcast"
 	"github.com/goddard-mq/goddard/internal/broker/consume/readers"
 	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/state/learnt"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
@@ -41,6 +43,7 @@ type Deps struct {
 	State      *state.State
 	Store      *store.Store
 	Format     *dataformat.Gate
+	Learnt     *learnt.Table
 	Topics     *topic.Table
 	Offsets    *offset.Table
 	Groups     *group.Table
@@ -64,32 +67,39 @@ type Starter struct {
 	d    Deps
 	wake chan struct{}
 
-	// mu guards unsettled, which is keyed by topic, and growths. No other lock is taken while it is held.
+	broadcasters broadcasters
+
+	// mu guards unsettled, which is keyed by topic. No other lock is taken while it is held.
 	mu        sync.Mutex
 	unsettled map[string]*unsettled
-	growths   growths
 }
 
 // New returns a Starter, and adds it to the state of the broker.
 func New(d Deps) *Starter {
 	s := &Starter{d: d, wake: make(chan struct{}, 1), unsettled: map[string]*unsettled{}}
-	s.growths.byTopic = map[string][]*growth{}
+	s.broadcasters.facts = d.Learnt
+	s.broadcasters.until = map[learnt.Key]time.Time{}
 	d.State.Add(state.Component{Name: "offsets in new queues", Lead: s.lead, Run: s.run})
 	return s
 }
 
-// Expanding implements topic.Hooks.Expanding. The offsets are saved before the queues, so that a crash or a failover
-// leaves no queue without them.
+// Expanding implements topic.Hooks.Expanding. The offsets and the awaited clients are saved before the queues, so that
+// a crash or a failover leaves no queue without them.
 func (s *Starter) Expanding(list []topic.Replacement) {
-	read := false
+	read, awaited := false, false
 	for _, r := range list {
-		s.awaitInNewQueues(r.Old.TopicName, max(r.Old.ReadQueueNums, 0), r.New.ReadQueueNums)
+		if s.awaitInNewQueues(r.Old.TopicName, max(r.Old.ReadQueueNums, 0), r.New.ReadQueueNums) {
+			awaited = true
+		}
 		if s.expand(r.Old, r.New.ReadQueueNums) {
 			read = true
 		}
 	}
 	if read {
 		_ = s.d.State.SaveOffsets() // the table logs the error, and is saved again at intervals
+	}
+	if awaited {
+		_ = s.d.Learnt.Sync() // the table tries again by itself
 	}
 }
 

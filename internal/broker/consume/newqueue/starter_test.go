@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/state/learnt"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual/brokerparts"
@@ -44,6 +45,7 @@ func run(t *testing.T, situation string, test func(m *master)) {
 		m.starter = New(Deps{
 			Logger:     p.Logger,
 			State:      p.State,
+			Learnt:     p.Learnt,
 			Store:      p.Store,
 			Topics:     p.Topics,
 			Offsets:    p.Offsets,
@@ -370,6 +372,18 @@ func TestWaitForPeers(t *testing.T) {
 		m.Want("the offsets after the old answer", m.offsets("orders"), "map[]")
 		m.Pass(time.Second)
 		m.Want("the offsets after the new answer", m.offsets("orders"), "map[billing:map[0:0 1:0]]")
+	})
+	run(t, "a new master asks again about a topic whose peer was down", func(m *master) {
+		m.peers = Readers{groups("audit").TopicReaders, errPeerDown}
+		m.create("orders")
+		if err := m.starter.settle(m.Context(), false); !errors.Is(err, errPeerDown) {
+			m.Fatalf("the first attempt ends with %v", err)
+		}
+		m.failOver()
+		m.peers = groups("audit", "billing")
+		m.Go(m.starter.run)
+		m.Want("the offsets", m.Offsets.Offsets("orders", "billing"), "map[0:0 1:0]")
+		m.Want("facts", m.Learnt.Of(learnt.Unsettled), "map[]")
 	})
 	run(t, "a new master asks about topics without readers, and copies no settings", func(m *master) {
 		m.peers.Definitions = []*group.Config{brokerparts.GroupConfig("cache", "deliver.to=all")}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
+	"github.com/goddard-mq/goddard/internal/broker/state/learnt"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -45,7 +46,8 @@ type unsettled struct {
 	// enrolled has the members that earlier attempts have enrolled. They must not return after their expiry. Only
 	// Starter.run uses it.
 	enrolled map[memberKey]bool
-	// awaited has the clients in the mode BROADCASTING that are known already. Only Starter.run uses it.
+	// awaited has the clients in the mode BROADCASTING that are known already. It is nil unless this master has created
+	// the topic, because another one does not know which clients have begun. Only Starter.run uses it.
 	awaited map[protocol.Broadcaster]bool
 }
 
@@ -78,8 +80,12 @@ func (s *Starter) add(name string, u *unsettled) {
 	background.Notify(s.wake)
 }
 
-// lead continues the work of the last master, by asking about the newest topics in which no group has an offset.
+func unsettledKey(name string) learnt.Key { return learnt.Key{Kind: learnt.Unsettled, Topic: name} }
+
+// lead continues the work of the last master. It asks about the topics for which that master has missed an answer, and
+// about the newest topics in which no group has an offset, since the first attempt may have been interrupted.
 func (s *Starter) lead() error {
+	s.broadcasters.lead()
 	var unread []*topic.Config
 	s.d.Topics.Each(func(name string, c *topic.Config) bool {
 		if s.spansBrokers(name) && len(s.d.Local.Of(name)) == 0 {
@@ -90,6 +96,9 @@ func (s *Starter) lead() error {
 	slices.SortFunc(unread, func(a, b *topic.Config) int { return cmp.Compare(b.Since, a.Since) })
 	for _, c := range unread[:min(len(unread), maxResumed)] {
 		s.add(c.TopicName, &unsettled{})
+	}
+	for key := range s.d.Learnt.Of(learnt.Unsettled) {
+		s.add(key.Topic, &unsettled{created: true})
 	}
 	return nil
 }
@@ -152,15 +161,19 @@ func (s *Starter) chooseStart(name, group string, queue int32) (int64, bool) {
 	return max(first, 0), true
 }
 
-// run settles topics until ctx ends.
+// run settles topics and removes late broadcasters until ctx ends.
 func (s *Starter) run(ctx context.Context) error {
 	var fault faultlog.Fault
 	var retry <-chan time.Time
+	expiry := time.Tick(expiryPause)
 	for {
 		again := false
 		select {
 		case <-ctx.Done():
 			return nil
+		case <-expiry:
+			s.broadcasters.expire()
+			continue
 		case <-s.wake:
 		case <-retry:
 			retry, again = nil, true
@@ -203,6 +216,7 @@ func (s *Starter) settle(ctx context.Context, again bool) (err error) {
 		undefined = s.copyDefinitions(results[0].Definitions)
 	}
 	changed := false
+	var settled []string
 	for i, readers := range results {
 		name := names[i]
 		u := topics[name]
@@ -213,12 +227,17 @@ func (s *Starter) settle(ctx context.Context, again bool) (err error) {
 		if c == nil || s.find(name) != u { // the topic was deleted
 			readers = Readers{}
 		} else {
-			if u.created {
+			if u.awaited != nil {
 				s.awaitInNewTopic(name, c.ReadQueueNums, readers.Broadcasters, u.awaited)
 			}
 			enrolled, failed := s.enroll(c, u, readers.Members)
 			changed = s.start(c, readers.Groups) || enrolled || changed
 			readers.Err = cmp.Or(readers.Err, undefined, failed)
+		}
+		if readers.Err == nil {
+			settled = append(settled, name)
+		} else if u.created {
+			s.d.Learnt.Set(unsettledKey(name), "")
 		}
 		s.mu.Lock()
 		if readers.Err == nil && s.unsettled[name] == u {
@@ -231,6 +250,9 @@ func (s *Starter) settle(ctx context.Context, again bool) (err error) {
 	}
 	if changed {
 		_ = s.d.State.SaveOffsets() // the table logs the error, and is saved again at intervals
+	}
+	for _, name := range settled { // The fact ends only after the offsets that replace it are saved.
+		s.d.Learnt.Delete(unsettledKey(name))
 	}
 	return err
 }

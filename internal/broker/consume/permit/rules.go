@@ -9,6 +9,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
 	"github.com/goddard-mq/goddard/internal/broker/consume/grouprate"
 	"github.com/goddard-mq/goddard/internal/broker/consume/growth"
+	"github.com/goddard-mq/goddard/internal/broker/consume/inorder"
 	"github.com/goddard-mq/goddard/internal/broker/consume/rollout"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -26,6 +27,8 @@ type Rules struct {
 	Rollouts *rollout.Service
 	// Growth is nil if new queues never wait for their parents.
 	Growth *growth.Service
+	// InOrder learns how each group reads. It may be nil.
+	InOrder *inorder.Table
 }
 
 // Member is the member of a consumer group that has sent a request.
@@ -80,6 +83,11 @@ func (r *Rules) Decide(g *group.Config, reader Reader, want int) Grant {
 	grant.mismatch = r.Rollouts.Find(g, topic)
 	grant.unfiltered = unfiltered
 	grant.reader.Name, grant.reader.Mode = reader.Progress()
+	if grant.reader.Mode == growth.PopsInOrder {
+		r.InOrder.NoteOrdered(topic, g.GroupName)
+	} else {
+		r.InOrder.NoteRead(topic, g.GroupName)
+	}
 	return grant
 }
 

@@ -11,6 +11,7 @@ package clients
 import (
 	"slices"
 
+	"github.com/goddard-mq/goddard/internal/broker/consume/inorder"
 	"github.com/goddard-mq/goddard/internal/broker/handler"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
@@ -27,6 +28,7 @@ type LockHandler struct {
 	Groups  *group.Table
 	Members *group.Members
 	Locks   *group.Locks
+	InOrder *inorder.Table
 	State   *state.State
 }
 
@@ -52,6 +54,9 @@ func (h *LockHandler) Lock(x *remoting.Exchange) (*remoting.Command, error) {
 		return handler.JSON(protocol.LockBatchResponse{LockOKMQSet: granted}), nil
 	}
 	held := h.Locks.Lock(req.ConsumerGroup, req.ClientID, h.lockable(req.MQSet), x.Arrived)
+	for _, q := range held {
+		h.InOrder.NoteOrdered(q.Topic, req.ConsumerGroup)
+	}
 	return h.whenCommitted(x, handler.JSON(protocol.LockBatchResponse{LockOKMQSet: held})), nil
 }
 

@@ -12,4 +12,11 @@ const (
 	Identity Kind = "identity"
 	// Abandoned says that Group has stopped reading Topic. The value is empty.
 	Abandoned Kind = "abandoned"
+	// ReadsInOrder says that Group locks queues of Topic, or pops it in order. Package inorder has the values.
+	ReadsInOrder Kind = "in-order"
+	// AwaitedBroadcaster says that the client Name of Group has not yet pulled some new queues of Topic. Package newqueue
+	// has the value.
+	AwaitedBroadcaster Kind = "broadcaster"
+	// Unsettled says that Topic is new, and that another broker group has not yet named its readers. The value is empty.
+	Unsettled Kind = "unsettled"
 )

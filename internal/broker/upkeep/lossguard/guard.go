@@ -48,8 +48,8 @@ type Deps struct {
 	UnreadOfExpired func(group string, away time.Duration) int64
 	// Undecided returns the number of pending transactions that began before a time in Unix milliseconds.
 	Undecided func(beforeMs int64) int64
-	// AllowGrowth returns an error if topics cannot get protocol.AttrGrowth yet. It may block.
-	AllowGrowth func() error
+	// AllowGrowth returns an error if a topic cannot get protocol.AttrGrowth yet. It may block.
+	AllowGrowth func(topic string) error
 	// Writable reports whether the settings of this broker let producers write to it.
 	Writable func() bool
 }

@@ -178,7 +178,7 @@ func (g *Guard) obstacle(before *protocol.TopicConfig, t *protocol.ProposedTopic
 		return protocol.Say("its %s queues can only be multiplied, for example to %s", from, 2*from)
 	case t.WriteQueues > protocol.MaxGrownQueues:
 		return protocol.Say("it would have more than %s queues", protocol.MaxGrownQueues)
-	case g.d.AllowGrowth() != nil:
+	case g.d.AllowGrowth(t.Name) != nil:
 		return protocol.Say("the upgrade is not finished")
 	}
 	return nil

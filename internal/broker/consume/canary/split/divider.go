@@ -80,6 +80,9 @@ func (s *Divider) Pause(base string) { s.change(func(g *gate) { g.paused[base] =
 // Resume ends the effect of Pause.
 func (s *Divider) Resume(base string) { s.change(func(g *gate) { delete(g.paused, base) }) }
 
+// DiscardReads makes the reads that are in progress return no messages, because they may have the rules from before a change.
+func (s *Divider) DiscardReads() { s.change(func(*gate) {}) }
+
 // Paused reports whether Pause is in effect for a base.
 func (s *Divider) Paused(base string) bool { return s.gate.Load().paused[base] }
 

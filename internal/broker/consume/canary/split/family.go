@@ -81,6 +81,8 @@ type Lane struct {
 	Exact bool `json:"exact,omitempty"`
 	// Reassigned has the parts of queues in which the lane's messages belong to the base after all.
 	Reassigned Reassigned `json:"ceded,omitempty"`
+	// Folds says which queues count as their ancestors in a Rule with ByQueue. It needs data format 11.
+	Folds Folds `json:"folds,omitempty"`
 }
 
 // Current returns the open period of the lane, or nil.
@@ -220,7 +222,7 @@ func (c *claim) bucket(r *message.Record) int {
 		h.Write(key)
 	case c.Rule.ByQueue:
 		h.Write(r.Topic)
-		h.Write(binary.BigEndian.AppendUint32(number[:0], uint32(r.QueueID)))
+		h.Write(binary.BigEndian.AppendUint32(number[:0], uint32(c.lane.Folds.queueOf(r))))
 	case len(id) > 0:
 		h.Write(id)
 	default:
