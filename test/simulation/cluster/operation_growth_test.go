@@ -73,13 +73,21 @@ func growingTraffic(w *world, _ *rand.Rand) {
 	}
 }
 
-// readInOrder adds an orderly group that pulls, and one that pops.
+// readInOrder adds an orderly group that pulls, one that pops, and one that pulls in order without being declared so.
 func (w *world) readInOrder(t *topic, name string) {
+	w.pull(w.createUndeclared(name+"-locks", t), failSome(20))
 	pulling, popping := w.createGroup(name+"-pull", t, orderly), w.createGroup(name+"-pop", t, orderly)
 	for range 2 {
 		w.pull(pulling, failSome(20))
 		w.pop(popping, failSome(50), pace)
 	}
+}
+
+// createUndeclared creates a group that only its members' locks show to be orderly.
+func (w *world) createUndeclared(name string, t *topic) *group {
+	g := w.createGroup(name, t)
+	g.ordered = true
+	return g
 }
 
 // beginGrowth is 'goddard topic expand' to twice the queues.
