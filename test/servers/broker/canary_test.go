@@ -317,7 +317,8 @@ func TestGrowthBesideAShareWaitsForTheUpgrade(t *testing.T) {
 		f := r.family(true)
 		topic := f.base.topicName
 		resize := func(queues int) answer {
-			return f.call(protocol.UpdateAndCreateTopic, topicExt(topic, ext{"order": true, "readQueueNums": queues, "writeQueueNums": queues}))
+			settings := ext{"order": true, "readQueueNums": queues, "writeQueueNums": queues}
+			return f.call(protocol.UpdateAndCreateTopic, topicExt(topic, settings))
 		}
 		grows := func(queues int) {
 			t.Helper()

@@ -104,7 +104,8 @@ func (w *world) pullsUnlocked(group string, t *topic, queue int32) (found bool) 
 		}
 		req := &remoting.Command{Code: protocol.PullMessage}
 		for name, value := range map[string]any{
-			"consumerGroup": group, "topic": t.name, "queueId": queue, "queueOffset": 0, "maxMsgNums": 1, "sysFlag": protocol.PullSubscription,
+			"consumerGroup": group, "topic": t.name, "queueId": queue, "queueOffset": 0, "maxMsgNums": 1,
+			"sysFlag":      protocol.PullSubscription,
 			"commitOffset": 0, "suspendTimeoutMillis": 0, "subscription": "*", "subVersion": 0, "expressionType": protocol.ExpressionTag,
 		} {
 			req.Fields.Add(name, fmt.Sprint(value))

@@ -26,19 +26,20 @@ type master struct {
 	*Service
 	routeLost, unprepared atomic.Bool
 	locks                 *group.Locks
+	inOrder               *inorder.Table
 }
 
 func run(t *testing.T, situation string, test func(m *master)) {
 	brokerparts.Run(t, situation, func(p *brokerparts.Parts) {
 		m := &master{Parts: p, locks: group.NewLocks(func() time.Duration { return time.Minute })}
-		inOrder := inorder.Deps{Learnt: p.Learnt, Topics: p.Topics, Groups: p.Groups, Locks: m.locks, Leads: p.State.Leads}
+		m.inOrder = inorder.New(inorder.Deps{Learnt: p.Learnt, Topics: p.Topics, Groups: p.Groups, Locks: m.locks, Leads: p.State.Leads})
 		m.Service = New(Deps{
 			Logger:     p.Logger,
 			Store:      p.Store,
 			Topics:     p.Topics,
 			Offsets:    p.Offsets,
 			Members:    p.Members,
-			InOrder:    inorder.New(inOrder),
+			InOrder:    m.inOrder,
 			Redirector: &Redirector{Topics: p.Topics},
 			Ready:      func() error { return nil },
 			Prepare: func(string, int32) error {
@@ -153,7 +154,7 @@ func TestWhoWaits(t *testing.T) {
 	lock := func(m *master) { m.locks.Lock("g", "app", []protocol.MessageQueue{{Topic: "orders"}}, time.Now()) }
 	expired := func(m *master) {
 		lock(m)
-		m.d.InOrder.NoteOrdered("orders", "g")
+		m.inOrder.NoteOrdered("orders", "g")
 		m.Pass(time.Hour)
 	}
 	presume := func(m *master) {

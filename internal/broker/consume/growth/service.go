@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
-	"github.com/goddard-mq/goddard/internal/broker/consume/inorder"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
@@ -26,6 +25,12 @@ import (
 // tick is the time between two looks at the topics that are growing.
 const tick = 250 * time.Millisecond
 
+// Readers is the part of inorder.Table that a Service uses. No method blocks.
+type Readers interface {
+	Reads(topic, group string) bool
+	Unknown(topic, group string) bool
+}
+
 // Deps holds the dependencies of a Service.
 type Deps struct {
 	Logger     *slog.Logger
@@ -33,7 +38,7 @@ type Deps struct {
 	Topics     *topic.Table
 	Offsets    *offset.Table
 	Members    *group.Members
-	InOrder    *inorder.Table
+	InOrder    Readers
 	Redirector *Redirector
 	// Broker is the name of this broker group.
 	Broker string

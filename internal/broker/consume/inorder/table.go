@@ -82,11 +82,8 @@ func New(d Deps) *Table {
 	return t
 }
 
-// NoteOrdered records that a member of a group has locked a queue of a topic, or pops it in order. t may be nil.
+// NoteOrdered records that a member of a group has locked a queue of a topic, or pops it in order.
 func (t *Table) NoteOrdered(topic, group string) {
-	if t == nil {
-		return
-	}
 	p := pair{topic, group}
 	if w := (*t.watched.Load())[p]; w != nil && w.ordered.Swap(true) {
 		return
@@ -97,11 +94,8 @@ func (t *Table) NoteOrdered(topic, group string) {
 	}
 }
 
-// NoteRead records a pull, or a pop without order. It takes no lock. t may be nil.
+// NoteRead records a pull, or a pop without order. It takes no lock.
 func (t *Table) NoteRead(topic, group string) {
-	if t == nil {
-		return
-	}
 	if w := (*t.watched.Load())[pair{topic, group}]; w != nil {
 		w.read.Store(true)
 	}

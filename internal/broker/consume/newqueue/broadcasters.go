@@ -8,12 +8,12 @@ package newqueue
 // answers the first pull of each with the offset at which the queue has begun.
 
 import (
-	"encoding/json"
 	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/state/learnt"
 	"github.com/goddard-mq/goddard/internal/vsync"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -114,7 +114,7 @@ func (b *broadcasters) expire() {
 // getLocked returns the queues of a client. An invalid value counts as none.
 func (b *broadcasters) getLocked(key learnt.Key) (queues []newQueues) {
 	value, ok := b.facts.Get(key)
-	if !ok || json.Unmarshal([]byte(value), &queues) != nil {
+	if !ok || javajson.Unmarshal([]byte(value), &queues) != nil {
 		return nil
 	}
 	return queues
@@ -126,8 +126,7 @@ func (b *broadcasters) putLocked(key learnt.Key, queues []newQueues) {
 		delete(b.until, key)
 		b.facts.Delete(key)
 	} else {
-		value, _ := json.Marshal(queues) // Numbers cause no error.
-		b.facts.Set(key, string(value))
+		b.facts.Set(key, string(javajson.Marshal(queues, javajson.Standard)))
 	}
 	b.any.Store(len(b.until) > 0)
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
 	"github.com/goddard-mq/goddard/internal/broker/consume/grouprate"
 	"github.com/goddard-mq/goddard/internal/broker/consume/growth"
-	"github.com/goddard-mq/goddard/internal/broker/consume/inorder"
 	"github.com/goddard-mq/goddard/internal/broker/consume/rollout"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -28,7 +27,13 @@ type Rules struct {
 	// Growth is nil if new queues never wait for their parents.
 	Growth *growth.Service
 	// InOrder learns how each group reads. It may be nil.
-	InOrder *inorder.Table
+	InOrder Observer
+}
+
+// Observer is the part of inorder.Table that Rules use. No method blocks.
+type Observer interface {
+	NoteOrdered(topic, group string)
+	NoteRead(topic, group string)
 }
 
 // Member is the member of a consumer group that has sent a request.
@@ -83,9 +88,11 @@ func (r *Rules) Decide(g *group.Config, reader Reader, want int) Grant {
 	grant.mismatch = r.Rollouts.Find(g, topic)
 	grant.unfiltered = unfiltered
 	grant.reader.Name, grant.reader.Mode = reader.Progress()
-	if grant.reader.Mode == growth.PopsInOrder {
+	switch {
+	case r.InOrder == nil:
+	case grant.reader.Mode == growth.PopsInOrder:
 		r.InOrder.NoteOrdered(topic, g.GroupName)
-	} else {
+	default:
 		r.InOrder.NoteRead(topic, g.GroupName)
 	}
 	return grant
