@@ -47,7 +47,7 @@ type handlers struct {
 }
 
 func (b *Broker) resendHandler() *admin.ResendHandler {
-	return &admin.ResendHandler{Broker: b.sharing.Group, Sharing: b.sharing, Topics: b.topics, Store: b.store}
+	return &admin.ResendHandler{Broker: b.sharing.Group, Sharing: b.sharing, Topics: b.topics, Store: b.store, Learnt: b.learnt}
 }
 
 func (b *Broker) newHandlers(d *Deps) *handlers {

@@ -444,7 +444,7 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 		{
 			Code:   protocol.AddResends,
 			Name:   "mark dead letters as resent",
-			Access: router.Pub.On(router.Topic),
+			Access: router.Pub.On(router.Topic).AtMaster(),
 			Handle: h.topics.Removals.Resends.Add,
 		},
 		{

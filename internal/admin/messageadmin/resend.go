@@ -88,6 +88,7 @@ func Resend(ctx context.Context, a *admin.Conn, job *ResendJob, report func(Rese
 	}
 	spans := job.claims.workingFirst(job.Spans)
 	r := newResending(a, job)
+	defer r.sent.store(ctx)
 	for i := range spans {
 		if err := r.span(ctx, &spans[i], report); err != nil {
 			r.summary.Next = append(r.summary.Next, begins(spans[i+1:])...)
@@ -130,20 +131,26 @@ type resending struct {
 	routes   map[string]*route.Route // by topic; nil where there is none
 	summary  ResendSummary
 	sender   *bulkSender
+	sent     *resendLog
 	due      time.Time            // is the earliest time of the next send, according to the job's rate
 	progress time.Time            // is when the last message was stored
 	keys     map[string]topicKeys // by topic
 }
 
 func newResending(a *admin.Conn, job *ResendJob) *resending {
-	return &resending{a: a, job: job, routes: map[string]*route.Route{}, sender: newBulkSender(a), keys: map[string]topicKeys{}}
+	return &resending{
+		a:      a,
+		job:    job,
+		routes: map[string]*route.Route{},
+		sender: newBulkSender(a),
+		sent:   newResendLog(a),
+		keys:   map[string]topicKeys{},
+	}
 }
 
 // span sends the messages of one span. If there is an error, Next begins with the place to continue.
 func (r *resending) span(ctx context.Context, s *topicadmin.QueueSpan, report func(Resent) error) error {
 	next := s.First
-	sent := &resendLog{a: r.a, span: s, due: time.Now().Add(storeEvery)}
-	defer sent.store(ctx)
 	stop := func(err error) error {
 		r.summary.Next = append(r.summary.Next, s.At(next))
 		return err
@@ -172,7 +179,7 @@ func (r *resending) span(ctx context.Context, s *topicadmin.QueueSpan, report fu
 			}
 			results, failure := r.step(ctx, s.Broker, page)
 			for _, done := range results { // They have been sent, so they count even if a report fails.
-				r.count(ctx, &done, sent)
+				r.count(ctx, s, &done)
 				next = done.QueueOffset + 1
 				if err == nil {
 					err = report(done)
@@ -192,15 +199,15 @@ func (r *resending) span(ctx context.Context, s *topicadmin.QueueSpan, report fu
 	return nil
 }
 
-// count adds a result to the summary and to the log of its span.
-func (r *resending) count(ctx context.Context, done *Resent, sent *resendLog) {
+// count adds the result for a message of a span to the summary and to the log.
+func (r *resending) count(ctx context.Context, s *topicadmin.QueueSpan, done *Resent) {
 	if done.Err != nil {
 		r.summary.Failed++
 		return
 	}
 	r.summary.Sent++
 	if !r.job.DryRun {
-		sent.add(ctx, done.QueueOffset)
+		r.sent.add(ctx, s, done.QueueOffset)
 	}
 }
 

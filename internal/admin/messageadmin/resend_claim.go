@@ -163,7 +163,7 @@ func (c *claim) ask(ctx context.Context, ranges []protocol.ClaimedRange) (*proto
 	if err != nil {
 		return nil, err
 	}
-	return admin.Read[protocol.Resends](resp, "the resent dead letters")
+	return decodeResends(resp)
 }
 
 // claimedRanges converts spans. If they are too many for a request, it returns one enclosing range for each queue.

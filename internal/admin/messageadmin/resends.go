@@ -31,11 +31,7 @@ func (r Resends) Find(p topicadmin.Place) *protocol.ResentRange {
 func (r Resends) Count(spans []topicadmin.QueueSpan) (n int64) {
 	for _, s := range spans {
 		if list := r[s.Broker.Name]; list != nil {
-			for _, one := range list.Ranges {
-				if one.QueueID == s.QueueID {
-					n += max(min(one.End, s.End)-max(one.First, s.First), 0)
-				}
-			}
+			n += list.Count(s.QueueID, s.First, s.End)
 		}
 	}
 	return n
@@ -57,7 +53,7 @@ func ReadResends(ctx context.Context, a *admin.Conn, spans []topicadmin.QueueSpa
 		if err != nil {
 			return nil, err
 		}
-		return admin.Read[protocol.Resends](resp, "the resent dead letters")
+		return decodeResends(resp)
 	})
 	all := Resends{}
 	for i, list := range lists {
@@ -66,6 +62,16 @@ func ReadResends(ctx context.Context, a *admin.Conn, spans []topicadmin.QueueSpa
 		}
 	}
 	return all, err
+}
+
+// decodeResends returns the list in a response, with all its messages in ranges.
+func decodeResends(resp *remoting.Command) (*protocol.Resends, error) {
+	list, err := admin.Read[protocol.Resends](resp, "the resent dead letters")
+	if err != nil {
+		return nil, err
+	}
+	list.Unpack()
+	return list, nil
 }
 
 // recordsResends reports whether brokers record which messages of a topic were sent again.
@@ -79,38 +85,66 @@ const (
 	storeRetry = 30 * time.Second // after a failure, which takes some seconds
 )
 
-// resendLog stores at the broker of a span which of its messages a job has sent.
+// resendLog stores at the brokers which of their messages a job has sent.
 type resendLog struct {
 	a       *admin.Conn
-	span    *topicadmin.QueueSpan
-	unsaved protocol.Resends
+	unsaved map[resendSource][]protocol.ResentRange
 	due     time.Time
 }
 
-// add adds a message that was sent.
-func (l *resendLog) add(ctx context.Context, offset int64) {
-	if !recordsResends(l.span.Topic) {
+// resendSource is a topic at a broker.
+type resendSource struct {
+	broker admin.Broker
+	topic  string
+}
+
+func newResendLog(a *admin.Conn) *resendLog {
+	return &resendLog{a: a, unsaved: map[resendSource][]protocol.ResentRange{}, due: time.Now().Add(storeEvery)}
+}
+
+// add adds a message of a span that was sent.
+func (l *resendLog) add(ctx context.Context, s *topicadmin.QueueSpan, offset int64) {
+	if !recordsResends(s.Topic) {
 		return
 	}
 	now := time.Now()
-	l.unsaved.Add(protocol.ResentRange{QueueID: l.span.QueueID, First: offset, End: offset + 1, Time: now.UnixMilli()})
-	if l.unsaved.Limit(); now.After(l.due) {
+	source := resendSource{s.Broker, s.Topic}
+	ranges := l.unsaved[source]
+	if last := len(ranges) - 1; last >= 0 && ranges[last].QueueID == s.QueueID && ranges[last].End == offset {
+		ranges[last].End++
+		ranges[last].Time = now.UnixMilli()
+	} else {
+		l.unsaved[source] = append(ranges, protocol.ResentRange{QueueID: s.QueueID, First: offset, End: offset + 1, Time: now.UnixMilli()})
+	}
+	if now.After(l.due) {
 		l.store(ctx)
 	}
 }
 
 // store sends what is not stored yet, also if ctx has ended. A failure does not end the job.
 func (l *resendLog) store(ctx context.Context) {
-	if len(l.unsaved.Ranges) == 0 {
-		return
+	pause := storeEvery
+	for source := range l.unsaved {
+		if err := l.storeAt(context.WithoutCancel(ctx), source); err != nil {
+			pause = storeRetry
+			l.a.Notice("%s cannot store which dead letters were resent, so they still count as not resent: %v", source.broker, err)
+		}
 	}
-	_, err := l.a.Ask(context.WithoutCancel(ctx), l.span.Broker.Addr, &remoting.Command{
-		Code: protocol.AddResends, Header: header.Of(&protocol.ResendsHeader{Topic: l.span.Topic}), Body: javajson.Marshal(&l.unsaved, javajson.Bare),
-	})
-	if err == nil || admin.IsCode(err, protocol.RequestCodeNotSupported) {
-		l.unsaved.Ranges, l.due = nil, time.Now().Add(storeEvery)
-		return
+	l.due = time.Now().Add(pause)
+}
+
+func (l *resendLog) storeAt(ctx context.Context, source resendSource) error {
+	for ranges := range slices.Chunk(l.unsaved[source], protocol.MaxResentRanges) {
+		_, err := l.a.Ask(ctx, source.broker.Addr, &remoting.Command{
+			Code:   protocol.AddResends,
+			Header: header.Of(&protocol.ResendsHeader{Topic: source.topic}),
+			Body:   javajson.Marshal(&protocol.Resends{Ranges: ranges}, javajson.Bare),
+		})
+		if err != nil && !admin.IsCode(err, protocol.RequestCodeNotSupported) {
+			return err
+		}
+		l.unsaved[source] = l.unsaved[source][len(ranges):]
 	}
-	l.due = time.Now().Add(storeRetry)
-	l.a.Notice("%s cannot store which dead letters were resent, so they still count as not resent: %v", l.span.Broker, err)
+	delete(l.unsaved, source)
+	return nil
 }

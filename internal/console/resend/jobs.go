@@ -229,7 +229,7 @@ func (j *Jobs) Load(ctx context.Context, a *admin.Conn, group string, spans []to
 	maps.DeleteFunc(stored, func(_ string, list *protocol.Resends) bool { return len(list.Ranges) == 0 })
 	// Drop the own marks that a broker has, because they would outlast a deletion of the dead letters at another server.
 	for place := range j.resent[group] {
-		if stored.Find(place) != nil && len(stored[place.Broker].Ranges) < protocol.MaxResentRanges {
+		if stored.Find(place) != nil {
 			delete(j.resent[group], place)
 			j.marks--
 		}

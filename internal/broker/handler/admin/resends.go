@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Which dead letters were sent again: GET_RESENDS (900113) and ADD_RESENDS (900114), both Goddard only. The lists are in the metadata, so
-// every console and tool sees the same ones. CLAIM_RESEND (902160, Goddard only) reserves dead letters for a resend.
+// Which dead letters were sent again: GET_RESENDS (900113) and ADD_RESENDS (900114), both Goddard only. The lists are in the metadata and
+// in the learnt facts, so every console and tool sees the same ones. CLAIM_RESEND (902160, Goddard only) reserves dead
+// letters for a resend.
 
 package admin
 
@@ -13,10 +14,12 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/handler"
+	"github.com/goddard-mq/goddard/internal/broker/state/learnt"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -27,8 +30,10 @@ type ResendHandler struct {
 	Sharing *Sharing
 	Topics  *topic.Table
 	Store   *store.Store
+	Learnt  *learnt.Table
 
 	claims claimTable
+	adding vsync.Mutex // is held while blocks are read and replaced
 }
 
 // resent is the value of an entry of the kind metadata.Resends.
@@ -61,20 +66,34 @@ func (h *ResendHandler) stored(c *topic.Config) (r resent, revision int64) {
 	return r, e.Revision
 }
 
-// Of returns the messages of a topic that were sent again. It does not block.
-func (h *ResendHandler) Of(name string) protocol.Resends {
+// packed returns the messages of a topic that were sent again, in the form of a response.
+func (h *ResendHandler) packed(name string) protocol.Resends {
 	c := h.Topics.Get(name)
 	if c == nil {
 		return protocol.Resends{}
 	}
+	// A range is in its block before it leaves the metadata, so the blocks are read last.
 	r, _ := h.stored(c)
+	for _, b := range h.blocksOf(name) {
+		r.Blocks = append(r.Blocks, *b)
+	}
 	return r.Resends
+}
+
+// Of returns the messages of a topic that were sent again, all as ranges. It does not block.
+func (h *ResendHandler) Of(name string) protocol.Resends {
+	r := h.packed(name)
+	r.Unpack()
+	return r
 }
 
 // Get serves protocol.GetResends.
 func (h *ResendHandler) Get(x *remoting.Exchange) (*remoting.Command, error) {
-	_, r, _, err := h.read(x)
-	return handler.JSON(r.Resends), err
+	name, _, _, err := h.read(x)
+	if err != nil {
+		return nil, err
+	}
+	return handler.JSON(h.packed(name)), nil
 }
 
 // Claim serves protocol.ClaimResend.
@@ -91,7 +110,7 @@ func (h *ResendHandler) Claim(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, err
 	}
 	// The list is read after the claim, so that it has all that the previous holder has sent.
-	return handler.JSON(h.Of(name)), nil
+	return handler.JSON(h.packed(name)), nil
 }
 
 // Add serves protocol.AddResends.
@@ -118,7 +137,12 @@ func (h *ResendHandler) Add(x *remoting.Exchange) (*remoting.Command, error) {
 			low, _ := h.Store.QueueRange(name, one.QueueID)
 			return one.End <= low
 		})
-		r.Limit()
+		h.adding.Lock()
+		err = h.addToBlocksLocked(name, r.Limit())
+		h.adding.Unlock()
+		if err != nil {
+			return nil, err
+		}
 		switch _, err := h.Sharing.Store.Change(ctx, metadata.Put(metadata.Resends, h.key(name), r).If(revision)); {
 		case err == nil:
 			return handler.JSON(r.Resends), nil

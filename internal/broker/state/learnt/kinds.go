@@ -19,4 +19,7 @@ const (
 	AwaitedBroadcaster Kind = "broadcaster"
 	// Unsettled says that Topic is new, and that another broker group has not yet named its readers. The value is empty.
 	Unsettled Kind = "unsettled"
+	// Resent says which dead letters of Topic were sent again. With a Name, the value is a protocol.ResentBlock as JSON.
+	// Without one, it lists the names of the topic's blocks.
+	Resent Kind = "resent"
 )
