@@ -26,7 +26,6 @@ func (a *appender) AppendState(content []byte, host netip.AddrPort, w Waiter) {
 	if err == nil {
 		return
 	}
-	a.rejected.Add(1)
 	w.Appended(&Appended{Status: status, Err: err})
 	w.Flush()
 }

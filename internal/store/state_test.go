@@ -17,4 +17,7 @@ func TestLargeStateRecord(t *testing.T) {
 	if a := w.wait(t); a.Status != MessageIllegal || s.LogEnd() != end {
 		t.Errorf("status %v, the log has grown by %d bytes", a.Status, s.LogEnd()-end)
 	}
+	if n := s.Info().Failed; n != 0 {
+		t.Errorf("%d sends count as failed, but no client has sent anything", n)
+	}
 }

@@ -285,7 +285,7 @@ func (l *Log) notifySome(g *group, status Status, err error, match func(*Entry) 
 			if e.Queued {
 				l.Stats.stored(a.Count, a.Bytes, now-e.start)
 			}
-		} else {
+		} else if e.Queued {
 			l.Stats.Failed.Add(1)
 		}
 		e.waiter.Appended(a)

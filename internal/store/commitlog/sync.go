@@ -246,12 +246,14 @@ func (l *Log) expire() {
 			if e := &l.pending.entries[i]; e.waiter != nil && givesUp(e) {
 				waiters = append(waiters, e.waiter)
 				e.waiter = nil
+				if e.Queued {
+					l.Stats.Failed.Add(1)
+				}
 			}
 		}
 	}
 	l.mu.Unlock()
 	for _, w := range waiters {
-		l.Stats.Failed.Add(1)
 		w.Appended(&Appended{Status: UnknownError, Err: errNotWritten})
 	}
 	for _, w := range waiters {
