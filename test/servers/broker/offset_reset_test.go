@@ -144,6 +144,29 @@ func (p *pushed) next(t *testing.T) *remoting.Command {
 	}
 }
 
+// A Java consumer that gets a reset both with a pull and with a request goes back twice.
+func TestSkipIsSentOnlyToAMemberThatDoesNotPull(t *testing.T) {
+	t.Parallel()
+	r := start(t)
+	topic, g := r.topic(), r.group()
+	r.fill(topic, 5, "")
+	p := newPushed(protocol.ResetConsumerClientOffset)
+	r.join(r.dial(p), "client", g, protocol.Clustering, subscription(t, topic, "*", 1))
+	skipTo := func(offset int) {
+		r.reset(topic, g, ext{"queueId": 0, "offset": offset, "notifyMembers": true}).is(protocol.Success, "")
+	}
+	held := r.held(topic, g, 5, long, nil)
+	r.nowHeld(1)
+	skipTo(1)
+	if s := status((<-held).answer); s != "21OFFSET_RESET 1 0 5" {
+		t.Errorf("the pull is answered %s", s)
+	}
+	skipTo(2)
+	if push := p.next(t); !strings.HasSuffix(string(push.Body), ":2}}") {
+		t.Errorf("the first request has %s, want only the skip that no pull has got", push.Body)
+	}
+}
+
 func TestResetInMembers(t *testing.T) {
 	t.Parallel()
 	r := start(t, func(c *broker.Config) { c.Groups.ServerSideReset = false })

@@ -12,6 +12,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/broker/consume/broadcast"
@@ -27,6 +28,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/retain"
 	"github.com/goddard-mq/goddard/internal/broker/view/groupview"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -182,12 +184,36 @@ func (h *ResetHandler) resetHere(
 		return nil, err
 	}
 	err = h.State.SaveOffsets() // A repeated request waits too, because the first one may have failed here.
+	h.Wake(req.Topic)           // so that members receive the reset now, not when their pulls time out
 	notify := moved && req.Notify && !toAll
 	if c := h.Members.Consumers(req.Group); notify && c != nil && c.Model != protocol.Broadcasting {
-		_ = sendOffsets(c, req, table) // a member that is too old for the request gets the offsets with a pull
+		if untold := h.untoldResets(ctx, req.Group, table); len(untold) > 0 {
+			_ = sendOffsets(c, req, untold) // a member that is too old for the request gets the offsets with a pull
+		}
 	}
-	h.Wake(req.Topic) // so that members receive the reset now, not when their pulls time out
 	return table, err
+}
+
+// A member that still pulls gets a reset within pullPatience.
+const (
+	pullPatience = time.Second
+	pullCheck    = 20 * time.Millisecond
+)
+
+// untoldResets waits for pulls, and returns the part of some resets that no pull has got. A Java consumer that gets a reset
+// both with a pull and with a request goes back twice.
+func (h *ResetHandler) untoldResets(
+	ctx context.Context, group string, resets map[protocol.MessageQueue]int64,
+) map[protocol.MessageQueue]int64 {
+	untold := maps.Clone(resets)
+	for end := time.Now().Add(pullPatience); ; {
+		maps.DeleteFunc(untold, func(q protocol.MessageQueue, _ int64) bool {
+			return !h.Offsets.ResetUntold([]byte(q.Topic), []byte(group), q.QueueID)
+		})
+		if len(untold) == 0 || time.Now().After(end) || !sleep.For(ctx, pullCheck) {
+			return untold
+		}
+	}
 }
 
 // moveLite sets the offsets of a lite group in all its lite topics, and returns their sum.

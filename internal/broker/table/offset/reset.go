@@ -44,6 +44,15 @@ func (t *Table) PendingReset(topic, group []byte, queue int32) bool {
 	return ok
 }
 
+// ResetUntold reports whether a queue has a pending reset with which no pull has been answered.
+func (t *Table) ResetUntold(topic, group []byte, id int32) (untold bool) {
+	t.decideReset(topic, group, id, func(q *queue, _ int64) bool {
+		untold = !q.told
+		return false
+	})
+	return untold
+}
+
 // decideReset calls ends if a queue has a pending reset, and reports whether the reset is still pending afterwards. Without any pending reset the
 // call costs next to nothing.
 func (t *Table) decideReset(topic, group []byte, id int32, ends func(q *queue, offset int64) bool) (offset int64, pending bool) {
