@@ -98,6 +98,11 @@ type Consumer struct {
 	Err   error                         // why not
 }
 
+// Silent reports whether the member has not responded in time. One that refuses the request is not silent.
+func (m *Consumer) Silent() bool {
+	return errors.Is(m.Err, context.DeadlineExceeded) || protocol.CodeOf(m.Err) == protocol.ConsumeMsgTimeout
+}
+
 // Consumers returns the state of each member of a group, sorted by client id. With stacks, the reports contain stack traces. A member
 // that does not respond is in the result with the reason.
 func Consumers(ctx context.Context, a *admin.Conn, members *Members, group string, stacks bool) []Consumer {

@@ -85,6 +85,16 @@ func (m *Consumer) WorkIn(q protocol.MessageQueue) Work {
 	return w
 }
 
+// LeavesUnpolled reports whether the member is a pull consumer whose application has not polled the message at an offset,
+// as far as its report shows. Kafka's clients report nothing about that.
+func (m *Consumer) LeavesUnpolled(q protocol.MessageQueue, offset int64) bool {
+	if m.Info == nil || m.Info.Properties[protocol.PropConsumeType] != string(protocol.ConsumeActively) || m.Language == LanguageKafka {
+		return false
+	}
+	info, found := m.Info.MQTable[q]
+	return !found || (info.CachedMsgCount > 0 && info.CachedMsgMinOffset <= offset)
+}
+
 // lately is the time within which a slow handler finishes a message. It is less than the default stuckConsumerTimeout.
 const lately = 20 * time.Second
 

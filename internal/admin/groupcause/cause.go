@@ -56,6 +56,10 @@ type Cause struct {
 	Blockers []Blocker
 	// Hangs is true if the stuck member waits for a handler whose message has already been skipped or reassigned.
 	Hangs bool
+	// Silent is the id of an involved member that does not respond, or "". Its messages are no blockers.
+	Silent string
+	// Unpolled is true if the stuck member is a pull consumer whose application does not poll a queue.
+	Unpolled bool
 }
 
 // Brokers returns the sorted names of the brokers that have found the cause.
@@ -152,12 +156,12 @@ func (c *Cause) describeWhole() {
 	}
 }
 
-// withoutSymptoms removes the growing lags that a blocker or a hung handler explains, at whichever broker.
+// withoutSymptoms removes the growing lags that a blocker or a stalled member explains, at whichever broker.
 func withoutSymptoms(causes []Cause) []Cause {
 	type consumption struct{ group, topic string }
 	blocked := map[consumption]bool{}
 	for i := range causes {
-		if c := &causes[i]; c.Hangs || len(c.Blockers) > 0 {
+		if c := &causes[i]; c.Hangs || c.Silent != "" || c.Unpolled || len(c.Blockers) > 0 {
 			for j := range c.Parts {
 				blocked[consumption{c.Group, c.Parts[j].Topic}] = true
 			}

@@ -113,7 +113,9 @@ func TestBlockerOfAPullConsumer(t *testing.T) {
 		{situation: "one handler hangs, one serves other queues", queue: at5, traits: "finishes", want: "5 9 skip-repeats"},
 		{situation: "the member has moved on since the check", queue: queue{CommitOffset: 6, CachedMsgMinOffset: 6, CachedMsgCount: 1}},
 		{situation: "the member has no message", queue: queue{CommitOffset: 5}},
-		{situation: "the member does not respond", silent: true, want: "5 9 unknown"},
+		{situation: "the member refuses to report", silent: true, want: "5 9 unknown"},
+		{situation: "the member does not respond", silent: true, traits: "frozen", want: "silent"},
+		{situation: "nobody polls a pull consumer", queue: at5, traits: "polls", want: "unpolled"},
 		{situation: "the application polls", queue: queue{CachedMsgMinOffset: 8, CachedMsgCount: 1}, traits: "polls", want: "5 9 unknown"},
 		{situation: "the broker names no message", queue: at5, unnamed: true, want: "5 9 skip-repeats"},
 		{situation: "nobody names a message", unnamed: true, silent: true},
@@ -152,10 +154,15 @@ func TestBlockerOfAPullConsumer(t *testing.T) {
 			f.Blocking = nil
 		}
 		c := merge([]Fault{f})[0]
-		c.setBlockers(groupState{members: Reports{"m": m}})
+		c.setBlockers(groupState{members: Reports{"m": m}, silent: map[string]bool{"m": tc.traits == "frozen"}})
 		got := ""
-		if c.Hangs {
+		switch {
+		case c.Hangs:
 			got = "hangs"
+		case c.Silent == "m":
+			got = "silent"
+		case c.Unpolled:
+			got = "unpolled"
 		}
 		for _, b := range c.Blockers {
 			got += fmt.Sprintf("%d %d %s", b.Offset, b.Waiting, b.Remedy)

@@ -6,6 +6,7 @@ package groupcause
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -40,6 +41,8 @@ type groupState struct {
 	toAll   bool // it has deliver.to=all
 	// left has the involved clients that are known not to be members any more.
 	left map[string]bool
+	// silent has the involved members that do not respond.
+	silent map[string]bool
 }
 
 // Causes returns the causes of faults, sorted by their rank, and the reports of the members involved, by group. The
@@ -54,10 +57,10 @@ func (f *Finder) Causes(ctx context.Context, faults []Fault) ([]Cause, map[strin
 	causes = slices.DeleteFunc(causes, func(c Cause) bool { return groups[c.Group].left[c.StuckMember()] })
 	f.readWholeLags(ctx, causes)
 	for i := range causes {
-		causes[i].describeWhole()
 		if c := &causes[i]; c.stalls() {
 			c.setBlockers(groups[c.Group])
 		}
+		causes[i].describeWhole()
 	}
 	f.readMessages(ctx, causes)
 	for i := range causes {
@@ -119,7 +122,7 @@ func (f *Finder) askGroups(ctx context.Context, causes []Cause) map[string]group
 }
 
 func (f *Finder) askGroup(ctx context.Context, group string, clients []string) groupState {
-	g := groupState{members: Reports{}, left: map[string]bool{}}
+	g := groupState{members: Reports{}, left: map[string]bool{}, silent: map[string]bool{}}
 	configs, _ := groupadmin.Group(ctx, f.Admin, f.Target, group)
 	for _, c := range configs {
 		g.toAll = g.toAll || c.DeliversToAll()
@@ -131,6 +134,7 @@ func (f *Finder) askGroup(ctx context.Context, group string, clients []string) g
 	for _, id := range clients {
 		_, connected := members.Clients[id]
 		g.left[id] = id != "" && !connected && err == nil
+		g.silent[id] = connected && slices.Contains(f.Silent, id)
 	}
 	maps.DeleteFunc(members.Clients, func(id string, _ protocol.Connection) bool {
 		return !slices.Contains(clients, id) || slices.Contains(f.Silent, id)
@@ -139,6 +143,7 @@ func (f *Finder) askGroup(ctx context.Context, group string, clients []string) g
 	defer cancel()
 	for _, m := range groupadmin.Consumers(ctx, f.Admin, members, group, true) {
 		g.members[m.ClientID] = &m
+		g.silent[m.ClientID] = m.Silent()
 	}
 	return g
 }
@@ -146,13 +151,19 @@ func (f *Finder) askGroup(ctx context.Context, group string, clients []string) g
 func (c *Cause) setBlockers(g groupState) {
 	for i := range c.Parts {
 		part := &c.Parts[i]
-		if member := part.StuckMember(); member != "" {
+		if member := part.StuckMember(); g.silent[member] {
+			c.Silent = member
+			continue
+		} else if member != "" {
 			c.addPulled(part, cmp.Or(g.members[member], &groupadmin.Consumer{}))
 			continue
 		}
 		for _, b := range part.Blocking {
 			remedy := RemedySkip
 			switch {
+			case g.silent[b.Client]:
+				c.Silent = b.Client
+				continue
 			case g.toAll:
 				remedy = RemedyNoSkip
 			case b.Client != "": // A push consumer keeps the message in its memory.
@@ -160,6 +171,13 @@ func (c *Cause) setBlockers(g groupState) {
 			}
 			c.Blockers = append(c.Blockers, Blocker{BlockingMessage: b, Topic: part.Topic, Broker: part.Broker, Remedy: remedy})
 		}
+	}
+	switch {
+	case c.Silent != "":
+		c.Text = fmt.Sprintf("client %s does not respond, so its messages wait: its process may be frozen or cut off; restart it", c.Silent)
+	case c.Unpolled:
+		c.Text = fmt.Sprintf("client %s is a pull consumer that owns queues of topic %s, but shows no sign of polling them: "+
+			"poll and commit in the application, or remove that consumer from the group", c.StuckMember(), c.Topic)
 	}
 }
 
@@ -178,6 +196,9 @@ func (c *Cause) addPulled(f *Fault, member *groupadmin.Consumer) {
 		switch {
 		case work.State == groupadmin.WorkEarlier:
 			c.Hangs = true
+			continue
+		case named && member.LeavesUnpolled(queue, b.Offset):
+			c.Unpolled = true
 			continue
 		case work.State == groupadmin.WorkUnknown && named:
 		case !work.HasMessage():
