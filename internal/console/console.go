@@ -206,6 +206,7 @@ func (c *Console) Run(ctx context.Context) error {
 	defer running.Wait()
 	running.Go(func() { c.Users.Run(ctx, c.Log) })
 	running.Go(func() { c.Sessions.Run(ctx) })
+	running.Go(func() { c.endLockedSessions(ctx) })
 	running.Go(func() { c.Jobs.Share(ctx) })
 	if c.SSO != nil {
 		running.Go(func() { c.SSO.Run(ctx) })

@@ -73,7 +73,7 @@ func run[T any](b *browser, a chromedp.Action[T]) T {
 }
 
 func visible(selector string) step { return chromedp.WaitVisible(chromedp.CSS(selector)) }
-func click(selector string) step   { return chromedp.Click(chromedp.CSS(selector)) }
+func click(selector string) step   { return pressOn(selector, "") }
 func enter(selector, text string) step {
 	return chromedp.SendKeys(chromedp.CSS(selector), text)
 }

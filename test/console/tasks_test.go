@@ -22,11 +22,7 @@ func (b *browser) find(selector, text string) {
 // press clicks the visible element with a selector that contains a text.
 func (b *browser) press(selector, text string) {
 	b.t.Helper()
-	b.until(fmt.Sprintf(`(() => {
-		const e = [...document.querySelectorAll(%q)].find(e => e.innerText.includes(%q) && e.checkVisibility() && !e.disabled && document.readyState === "complete");
-		e?.click();
-		return !!e;
-	})()`, selector, text))
+	b.do(pressOn(selector, text))
 }
 
 // leave runs a step that leads to another page, and waits until that is loaded. The next steps could otherwise still work on the page before,

@@ -96,6 +96,13 @@ func (e Entry) Fields() []Field {
 	return list
 }
 
+// Person returns the person for whom the sender of the request claims to act, or "".
+func (e Entry) Person() string {
+	var details struct{ OnBehalfOf string }
+	_ = json.Unmarshal(e.Details, &details) // Many entries have no details.
+	return details.OnBehalfOf
+}
+
 // Shortened returns a text with at most n bytes, and "..." if it was longer.
 func Shortened(text string, n int) string {
 	if len(text) <= n {

@@ -35,7 +35,19 @@ type TimerQuery struct {
 	// UniqueID selects one message of Topic. Slot is then its TIMER_OUT_MS.
 	UniqueID string
 	Slot     int64
+	// Start, if set, is the first message of the result, or the place where it would be.
+	Start *TimerPlace
 }
+
+// TimerPlace is the place of a timed message in the order of Timers.
+type TimerPlace struct {
+	DeliverAt      int64 // Unix milliseconds
+	Broker         string
+	PhysicalOffset int64
+}
+
+// Place returns the place of the message in the order of Timers.
+func (t *Timer) Place() TimerPlace { return TimerPlace{t.DeliverAt, t.Broker.Name, t.PhysicalOffset} }
 
 // timerPage is the number of timed messages in one response.
 const timerPage = 5000
@@ -52,7 +64,9 @@ func Timers(ctx context.Context, a *admin.Conn, t admin.Target, q TimerQuery) ([
 	}
 	results, err := admin.Each("list timed messages", brokers, func(b admin.Broker) ([]Timer, error) { return timersAt(ctx, a, b, &q) })
 	found := slices.Concat(results...)
-	slices.SortStableFunc(found, func(a, b Timer) int { return cmp.Compare(a.DeliverAt, b.DeliverAt) })
+	slices.SortStableFunc(found, func(a, b Timer) int {
+		return cmp.Or(cmp.Compare(a.DeliverAt, b.DeliverAt), cmp.Compare(a.Broker.Name, b.Broker.Name))
+	})
 	if q.Max > 0 {
 		found = found[:min(len(found), q.Max)]
 	}
@@ -67,6 +81,15 @@ func timersAt(ctx context.Context, a *admin.Conn, b admin.Broker, q *TimerQuery)
 	}
 	if !q.From.IsZero() {
 		h.From = q.From.UnixMilli()
+	}
+	if start := q.Start; start != nil && start.DeliverAt >= h.From {
+		h.From = start.DeliverAt
+		switch {
+		case b.Name < start.Broker:
+			h.From++
+		case b.Name == start.Broker:
+			h.FromOffset = start.PhysicalOffset
+		}
 	}
 	for {
 		list, err := listTimers(ctx, a, b, &h)

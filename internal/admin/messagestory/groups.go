@@ -207,6 +207,9 @@ type Group struct {
 	Offline bool
 	// Consumed is true if a client has reported success.
 	Consumed bool
+	// Unskipped is true if the status is protocol.StatusPassed, and no reset or skip has moved the group past the message.
+	// Certain is true if the group then has also neither started after the message nor rejected it with a filter.
+	Unskipped, Certain bool
 	// DeadLetter is set if the status is protocol.StatusDeadLetter and the dead letter was found.
 	DeadLetter *Copy
 	// Err is why the status is unknown. It may be nil.
@@ -237,6 +240,13 @@ func (s *Story) Groups(m *messageadmin.Stored) (groups []Group) {
 	return groups
 }
 
+// setCertainty sets what describePassed says about a reader.
+func (g *Group) setCertainty(r *protocol.MessageReader) {
+	passed := r.Status == protocol.StatusPassed && r.SkippedAt == 0 && !r.BeforeStart && !r.MayHaveFailed
+	g.Unskipped = passed && (r.AfterStart || (r.NotSkipped && !r.Pops))
+	g.Certain = passed && r.AfterStart && !r.Pops && r.Connected > 0
+}
+
 func (s *Story) groupOf(c *Copy, r *protocol.MessageReader) Group {
 	g := Group{
 		Name:         r.Group,
@@ -245,6 +255,7 @@ func (s *Story) groupOf(c *Copy, r *protocol.MessageReader) Group {
 		Consumed:     s.consumed[r.Group],
 		Err:          c.errs[r.Group],
 	}
+	g.setCertainty(r)
 	if r.Member != "" {
 		g.Status = protocol.StatusBroadcast
 		return g
@@ -263,6 +274,7 @@ func (s *Story) groupOf(c *Copy, r *protocol.MessageReader) Group {
 		g.Status, g.DeadLetter = protocol.StatusDeadLetter, last
 	case len(last.Readers) > 0:
 		g.Status = last.Readers[0].Status
+		g.setCertainty(&last.Readers[0])
 	default:
 		g.Status = protocol.StatusWaiting
 	}

@@ -63,15 +63,15 @@ func (o *Operation) complete(in reflect.Value, r *http.Request, values url.Value
 			}
 			if strings.HasSuffix(name, "Seconds") {
 				if texts[0], err = textvalue.WithoutUnit(texts[0], time.Second); err != nil {
-					return apierror.Invalid("%s: %v", name, err)
+					return apierror.BadParameter(name, err)
 				}
 			}
 			if err := set(field, texts, parseTime); err != nil {
-				return apierror.Invalid("%s: %v", name, err)
+				return apierror.BadParameter(name, err)
 			}
 		}
 		if f.needed && field.IsZero() {
-			return apierror.Invalid("%s is missing", name)
+			return apierror.About(name, apierror.Invalid("enter or choose a value"), apierror.Invalid("%s is missing", name))
 		}
 		if f.selects && field.Len() == 0 && (!field.IsNil() || len(texts) > 0) {
 			return apierror.Invalid("%s is empty: name at least one, or omit it to select all", name)
@@ -84,7 +84,7 @@ func (o *Operation) complete(in reflect.Value, r *http.Request, values url.Value
 		}
 	}
 	if err := textvalue.CheckRange(times["since"], times["until"]); err != nil {
-		return apierror.Invalid("%s: %v", "since, until", err)
+		return apierror.About("since", apierror.Invalid("%v", err), apierror.Invalid("%s: %v", "since, until", err))
 	}
 	return nil
 }

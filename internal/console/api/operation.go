@@ -21,6 +21,7 @@ type Operation struct {
 	Needs        account.Role
 	Action       string   // what it does, for the API document and the audit log
 	Page         string   // template in web/ that shows the result; "": no page
+	HasSearch    bool     // the page defines the template "search", which is shown with an error about the parameters
 	Partly       bool     // the result lacks the data of brokers that do not respond
 	Frequent     bool     // programs use it all the time, so the audit log has only one entry a minute for each of them
 	ReadOnly     bool     // it changes nothing, although its method is not GET
@@ -58,6 +59,12 @@ func Operate[I, O any](route string, needs account.Role, action string, f func(c
 // ShownBy sets the template of the operation's page.
 func (o *Operation) ShownBy(page string) *Operation {
 	o.Page = page
+	return o
+}
+
+// WithSearch marks an operation whose page has a form for its parameters.
+func (o *Operation) WithSearch() *Operation {
+	o.HasSearch = true
 	return o
 }
 

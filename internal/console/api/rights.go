@@ -68,7 +68,7 @@ func (o *Operation) Require(k *auth.Check, n Subjects) {
 		if n.Topic != "" {
 			topic(auth.Sub, n.Topic)
 		}
-	case "GET /messages":
+	case "GET /messages", "GET /messages/download":
 		if _, _, err := message.ParseOffsetID(strings.TrimSpace(n.Key)); err == nil {
 			topic(auth.Sub, "")
 		} else if n.Topic != "" || n.Key != "" {

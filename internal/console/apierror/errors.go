@@ -42,6 +42,23 @@ func Missing(format string, args ...any) error {
 	return Refused(http.StatusNotFound, format, args...)
 }
 
+// parameterError is an error about one parameter. Pages name the parameter by the label of its field.
+type parameterError struct {
+	error
+	name    string
+	problem error
+}
+
+func (e *parameterError) Unwrap() error { return e.error }
+
+// BadParameter returns the error "name: problem".
+func BadParameter(name string, problem error) error {
+	return About(name, Invalid("%v", problem), Invalid("%s: %v", name, problem))
+}
+
+// About returns err as an error about a parameter. problem describes it without the names of the API.
+func About(name string, problem, err error) error { return &parameterError{err, name, problem} }
+
 // Absences are the errors about things that do not exist.
 var Absences = []error{
 	admin.ErrNoTopic, groupadmin.ErrNoGroup, messageadmin.ErrNoMessage, messageadmin.ErrNoTimer, messageadmin.ErrNoTransaction, groupadmin.ErrNoMember,
@@ -97,6 +114,8 @@ func StatusOf(err error) int {
 	switch {
 	case errors.Is(err, protocol.ErrResendRunning), protocol.NeedsForce(err):
 		return http.StatusConflict
+	case errors.Is(err, protocol.ErrQuota):
+		return http.StatusTooManyRequests
 	case errors.Is(err, admin.ErrUnknownName):
 		return http.StatusNotFound
 	case errors.Is(err, admin.ErrInvalid):
@@ -121,4 +140,17 @@ func StatusOf(err error) int {
 // Failure is the body of a response to a failed request.
 type Failure struct {
 	Error string `json:"error" doc:"what went wrong, and what to do about it"`
+
+	Parameter string `json:"parameter,omitempty" doc:"name of the parameter to correct; absent if the error is not about a single one"`
+	Problem   string `json:"problem,omitempty" doc:"what is wrong with that parameter, for a form that has its own label for it"`
+}
+
+// FailureOf returns the body for an error.
+func FailureOf(p *display.Printer, err error) Failure {
+	f := Failure{Error: Text(p, err)}
+	if e, ok := errors.AsType[*parameterError](err); ok {
+		f.Parameter = e.name
+		f.Problem = Text(p, e.problem)
+	}
+	return f
 }

@@ -22,7 +22,8 @@ import (
 func Operations() []*api.Operation {
 	return []*api.Operation{
 		api.Operate("GET /overview", account.Viewer, "show the state of the cluster", clusterops.Overview).ShownBy("overview"),
-		api.Operate("GET /status", account.Viewer, "list what is wrong now, and what was wrong", clusterops.Status).ShownBy("status"),
+		api.Operate("GET /status", account.Viewer, "list what is wrong now, and what was wrong", clusterops.Status).
+			ShownBy("status").WithSearch(),
 		api.Operate("GET /search", account.Viewer, "find topics, groups and brokers by name", clusterops.SearchNames).
 			ShownBy("search").FromBrokers(),
 		api.Operate("GET /history", account.Viewer, "read the history of a measurement", clusterops.ReadHistory),
@@ -43,9 +44,11 @@ func Operations() []*api.Operation {
 		api.Operate("POST /topics/{topic}/messages", account.Operator, "send a message", messageops.SendMessage).Often().WithMessage(),
 		api.Operate("POST /topics/{topic}/messages/batch", account.Operator, "send many messages", messageops.SendBatch).Often().WithMessage(),
 
-		api.Operate("GET /messages", account.Viewer, "find messages", messageops.FindMessages).ShownBy("messages").FromBrokers(),
+		api.Operate("GET /messages", account.Viewer, "find messages", messageops.FindMessages).ShownBy("messages").WithSearch().FromBrokers(),
+		api.Operate("GET /messages/download", account.Viewer, "download the messages that were found", messageops.ExportFound).
+			File(api.KindJSONL, api.KindCSV).FromBrokers().Strictly(),
 		api.Operate("GET /messages/search", account.Viewer, "search a topic by content", messageops.ScanMessages).
-			ShownBy("scan").FromBrokers(),
+			ShownBy("scan").WithSearch().FromBrokers(),
 		api.Operate("GET /messages/export", account.Viewer, "download the results of a search by content", messageops.ExportMatches).
 			File(api.KindJSONL, api.KindCSV).FromBrokers().Strictly(),
 		api.Operate("GET /messages/{topic}/{place}", account.Viewer, "show a message", messageops.ShowMessage).
@@ -85,7 +88,8 @@ func Operations() []*api.Operation {
 		api.Operate("GET /jobs/{job}", account.Viewer, "show the progress of a job", deadletterops.ShowJob).ShownBy("job"),
 		api.Operate("DELETE /jobs/{job}", account.Operator, "stop a job", deadletterops.StopJob),
 
-		api.Operate("GET /timers", account.Viewer, "list timed messages", messageops.ListTimers).ShownBy("timers").FromBrokers(),
+		api.Operate("GET /timers", account.Viewer, "list timed messages", messageops.ListTimers).
+			ShownBy("timers").WithSearch().FromBrokers(),
 		api.Operate("POST /timers/cancel", account.Operator, "cancel a timed message", messageops.CancelTimer),
 		api.Operate("POST /timers/deliver", account.Operator, "deliver a timed message now", messageops.DeliverTimer),
 		api.Operate("GET /transactions", account.Viewer, "list pending transactions", messageops.ListTransactions).
@@ -96,7 +100,7 @@ func Operations() []*api.Operation {
 
 		api.Operate("GET /backups", account.Viewer, "list the scheduled backups and their servers", clusterops.ListBackups).
 			ShownBy("backups"),
-		api.Operate("GET /events", account.Viewer, "list the events of all servers", clusterops.ListEvents).ShownBy("events"),
+		api.Operate("GET /events", account.Viewer, "list the events of all servers", clusterops.ListEvents).ShownBy("events").WithSearch(),
 		api.Operate("GET /servers", account.Viewer,
 			"list the servers and the placement of brokers", clusterops.ListServers).
 			ShownBy("servers"),
@@ -131,7 +135,7 @@ func Operations() []*api.Operation {
 		api.Operate("DELETE /quotas", account.Manager, "delete a quota", accessops.DeleteQuota),
 		api.Operate("GET /account", account.Viewer, "show the logged-in user", accessops.ShowAccount).ShownBy("account"),
 		api.Operate("PUT /account", account.Viewer, "change the own password", accessops.ChangePassword),
-		api.Operate("GET /audit", account.Manager, "read the audit log", accessops.ReadAudit).ShownBy("audit"),
+		api.Operate("GET /audit", account.Manager, "read the audit log", accessops.ReadAudit).ShownBy("audit").WithSearch(),
 		api.Operate("GET /audit/export", account.Manager, "download the audit log", accessops.ExportAudit).File(api.KindCSV),
 		api.Operate("GET /reference", account.Viewer, "list the operations of this API", showReference).ShownBy("reference"),
 	}

@@ -70,6 +70,9 @@ type JobState struct {
 
 	Replay    ReplayState `json:"replay,omitzero" doc:"parameters of a replay; absent if the job resends dead letters"`
 	Continued bool        `json:"continued,omitempty" doc:"true if a later job has taken over the rest of this replay"`
+
+	GroupDeleted bool `json:"-"` // see Jobs.NoteDeletion
+
 }
 
 // ReplayState has the parameters with which a replay continues.

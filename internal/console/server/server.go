@@ -215,6 +215,8 @@ func (s *Server) run(w *api.MeteredWriter, r *http.Request, o *api.Operation, u 
 	}
 	if err == nil {
 		in, err = call.DecodeWithinBudget(w, r, o)
+	} else if o.Changes() && !o.Frequent {
+		in, _ = call.DecodeWithinBudget(w, r, o) // If the parameters are valid, the audit log names what was refused.
 	}
 	if err == nil {
 		call.AcceptKafkaNames(o, in)
@@ -230,15 +232,20 @@ func (s *Server) run(w *api.MeteredWriter, r *http.Request, o *api.Operation, u 
 		ctx := r.Context()
 		if o.Changes() && !o.Frequent {
 			ctx = context.WithoutCancel(ctx) // a change must not stop half-way if the browser leaves the page
+		}
+		if (o.Changes() && !o.Frequent) || o.Needs == account.Manager { // Brokers also record who reads users.
 			ctx = u.Attribute(ctx)
 		}
 		out, err = o.Run(ctx, call, in)
 		call.WarnAbsent()
 	}
-	if asked, ok := in.(api.Confirmable); o.Changes() && (!ok || !asked.IsDryRun()) {
+	asked, ok := in.(api.Confirmable)
+	changes := o.Changes() && (!ok || !asked.IsDryRun())
+	if forbidden := err != nil && apierror.StatusOf(err) == http.StatusForbidden; changes || forbidden {
 		entry := api.AuditEntry{
 			Time: s.Now(), User: u.Name, Address: api.ClientOf(r).String(), Action: o.Action,
 			Object: objectOf(o, r, in, call.Namespace), Details: detailsOf(o, in, call.Notes),
+			Refused: !changes, // Refusals have their own limit, so refused pages cannot displace failed changes.
 		}
 		_, _, hasPassword := r.BasicAuth()
 		hasToken := u.SingleSignOn() && u.Person.Login.IsZero()
@@ -304,7 +311,7 @@ func detailsOf(o *api.Operation, in any, notes map[string]any) json.RawMessage {
 }
 
 func writeError(w http.ResponseWriter, r *http.Request, err error) {
-	failure := apierror.Failure{Error: apierror.Text(&display.Printer{Lang: api.LangOf(r)}, err)}
+	failure := apierror.FailureOf(&display.Printer{Lang: api.LangOf(r)}, err)
 	var body any = failure
 	if planned, ok := errors.AsType[*api.PlanError](err); ok {
 		body = api.Unconfirmed{Failure: failure, Plan: planned.Plan}
@@ -344,6 +351,9 @@ func (s *Server) page(o *api.Operation, pages *view.Pages) http.Handler {
 			return
 		case shown != nil:
 			pages.Show(w, r, call, o.Page, apierror.StatusOf(err), shown.Result)
+			return
+		case err != nil && o.HasSearch && apierror.StatusOf(err) == http.StatusBadRequest:
+			pages.Refuse(w, r, call, o, err)
 			return
 		case err != nil:
 			pages.Fail(w, r, call, err)

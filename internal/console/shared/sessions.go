@@ -121,6 +121,19 @@ func (s *Sessions) End(ctx context.Context, cookie string) error {
 	return s.save(ctx, user)
 }
 
+// EndAll ends the sessions of a user. Run stores that for the other servers.
+func (s *Sessions) EndAll(user string) {
+	set, _ := s.storedWith(user, s.unsavedOf(user))
+	maps.DeleteFunc(set, func(_ string, x session) bool { return x.Ended })
+	for id, x := range set {
+		x.Ended = true
+		set[id] = x
+	}
+	if len(set) > 0 {
+		s.putAll(user, set)
+	}
+}
+
 // Run stores extensions, and repeats failed writes, until ctx ends.
 func (s *Sessions) Run(ctx context.Context) {
 	for sleep.Beat(ctx, time.Second) {
@@ -143,14 +156,18 @@ func (s *Sessions) find(cookie string) (session, bool) {
 // put notes the new state of a session at this server, with a full lifetime.
 func (s *Sessions) put(cookie string, x session) {
 	user, id := parseCookie(cookie)
+	x.Expires = s.store.metadata.Now().Add(sessionTime + extendEvery)
+	s.putAll(user, sessionSet{id: x})
+}
+
+func (s *Sessions) putAll(user string, changes sessionSet) {
 	now := s.store.metadata.Now()
-	x.Expires = now.Add(sessionTime + extendEvery)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.unsaved[user] == nil {
 		s.unsaved[user] = sessionSet{}
 	}
-	s.unsaved[user].merge(sessionSet{id: x}, now)
+	s.unsaved[user].merge(changes, now)
 }
 
 func (s *Sessions) unsavedOf(user string) sessionSet {

@@ -77,3 +77,11 @@ func (s *Store) update(ctx context.Context, plan func() (op metadata.Op, revisio
 	}
 	return metadata.ErrUnavailable
 }
+
+// GroupDeletedAt returns when a consumer group with a name was last deleted, or the zero time if that is unknown.
+func (s *Store) GroupDeletedAt(group string) time.Time {
+	if e, _ := s.metadata.Get(metadata.Groups, group); e.DeletedAt > 0 {
+		return time.UnixMilli(e.DeletedAt)
+	}
+	return time.Time{}
+}

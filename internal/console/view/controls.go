@@ -44,6 +44,14 @@ func (v pageData) Column(key, class, text string) column {
 // Parameter returns a parameter of the page's address.
 func (v pageData) Parameter(name string) string { return v.URL.Query().Get(name) }
 
+// Parameters returns the values of a parameter that can be repeated, or one empty value.
+func (v pageData) Parameters(name string) []string {
+	if values := v.URL.Query()[name]; len(values) > 0 {
+		return values
+	}
+	return []string{""}
+}
+
 // TimeParameter returns a parameter for an input element. An exact time is shown in the time zone of the browser, and
 // any other text, such as 30m, as it was typed.
 func (v pageData) TimeParameter(name string) string {

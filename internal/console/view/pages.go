@@ -62,6 +62,7 @@ type pageData struct {
 	URL      *url.URL
 	Origin   string // scheme, host and the prefix of a proxy, as in the browser
 	Data     any
+	Refusal  *apierror.Failure // if set, the page has only its search form and this error
 
 	Freshness string    // warning about old or incomplete data, or ""
 	Measured  time.Time // when the console has read the groups and their dead letters
@@ -78,12 +79,17 @@ type pageData struct {
 // ScanURL returns the address of the search by content.
 func (v pageData) ScanURL() *url.URL { return &url.URL{Path: "/messages/search"} }
 
-// ExportURL returns the address that exports the results of the search on this page.
-func (v pageData) ExportURL() *url.URL {
+// ExportURL returns the address that exports all results of the search on this page. It has the times as the search has
+// resolved them, because a duration would later mean another time.
+func (v pageData) ExportURL(since, until time.Time) (*url.URL, error) {
+	path, conditions := "/messages/export", reflect.TypeFor[messageops.ScanConditions]()
+	if v.Is("messages") {
+		path, conditions = "/messages/download", reflect.TypeFor[messageops.MessagesQuery]()
+	}
 	query := v.URL.Query()
-	known := api.QueryNames(reflect.TypeFor[messageops.ScanConditions]())
+	known := api.QueryNames(conditions)
 	maps.DeleteFunc(query, func(name string, _ []string) bool { return !slices.Contains(known, name) })
-	return &url.URL{Path: api.Prefix + "/messages/export", RawQuery: query.Encode()}
+	return url.Parse(display.WithQuery(&url.URL{Path: api.Prefix + path, RawQuery: query.Encode()}, "since", since, "until", until))
 }
 
 // Is reports whether the page belongs to an entry of the menu.
@@ -115,7 +121,19 @@ func (v pageData) Nothing(text string) string { return cmp.Or(v.Gap(), text) }
 func (v pageData) May(needs account.Role) bool { return v.User.Role.May(needs) }
 
 func (p *Pages) Show(w http.ResponseWriter, r *http.Request, c *api.Call, page string, status int, data any) {
-	v := pageData{Page: page, Lang: api.LangOf(r), URL: r.URL, Origin: "http://" + r.Host, Data: data, Status: status}
+	p.show(w, r, c, pageData{Page: page, Data: data, Status: status})
+}
+
+// Refuse shows the search form of an operation's page with an error about its parameters.
+func (p *Pages) Refuse(w http.ResponseWriter, r *http.Request, c *api.Call, o *api.Operation, err error) {
+	failure := apierror.FailureOf(&display.Printer{Lang: api.LangOf(r)}, err)
+	p.show(w, r, c, pageData{Page: o.Page, Data: reflect.New(o.Out).Interface(), Status: apierror.StatusOf(err), Refusal: &failure})
+}
+
+func (p *Pages) show(w http.ResponseWriter, r *http.Request, c *api.Call, v pageData) {
+	v.Lang = api.LangOf(r)
+	v.URL = r.URL
+	v.Origin = "http://" + r.Host
 	if IsSecure(r) {
 		v.Origin = "https://" + r.Host
 	}
@@ -127,25 +145,25 @@ func (p *Pages) Show(w http.ResponseWriter, r *http.Request, c *api.Call, page s
 	if c != nil {
 		v.User, v.Cluster, v.Clusters, v.Warnings, v.Absent, print.Zone = c.User, c.Snap.Cluster, c.Clusters, c.Warnings, c.Absent, c.Zone
 		v.Confined, v.Namespace, v.Namespaces = c.User.Namespace, c.Selected, c.Selectable
-		v.Freshness = c.FreshnessNotice(page)
+		v.Freshness = c.FreshnessNotice(v.Page)
 		v.Measured = c.Snap.GroupsAt
 		v.headings = c.Headings
 	}
 	v.printer = print
 	var out bytes.Buffer
-	t, err := p.Template(page)
+	t, err := p.Template(v.Page)
 	if err == nil {
 		err = t.Funcs(functions(print)).Execute(&out, v)
 	}
 	if err != nil {
 		if c != nil {
-			c.Log.Error("cannot show a page of the console", "page", page, "err", err)
+			c.Log.Error("cannot show a page of the console", "page", v.Page, "err", err)
 		}
 		http.Error(w, "The page cannot be shown. The log of the server has the reason.", http.StatusInternalServerError)
 		return
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	w.WriteHeader(status)
+	w.WriteHeader(v.Status)
 	_, _ = w.Write(withLinks(out.Bytes(), r))
 }
 

@@ -160,8 +160,19 @@ function showSelected() {
   bar.querySelector("[data-count]").textContent = selected().length;
   for (const button of all(".head [data-open=resend]")) button.hidden = !bar.hidden; // two buttons to resend would be confusing
 }
-document.querySelector("[data-select]")?.addEventListener("change", ({ target, currentTarget }) => {
-  if (target.matches("[data-all]")) for (const box of all("tbody input", currentTarget)) box.checked = target.checked;
+
+// The value of a box names its message. The browser would restore ticks by their position, where another message may be now.
+// So the boxes have autocomplete="off", and the entry in the history has their values.
+const selectable = document.querySelector("[data-select]");
+if (selectable) {
+  selectable.addEventListener("change", ({ target }) => {
+    if (target.matches("[data-all]")) for (const box of all("tbody input", selectable)) box.checked = target.checked;
+    keepSelected();
+  });
+  for (const box of all("tbody input", selectable)) box.checked ||= history.state?.selected?.includes(box.value) ?? false;
+  keepSelected(); // boxes can be checked before this script runs
+}
+function keepSelected() {
+  history.replaceState({ selected: selected().map(box => box.value) }, "");
   showSelected();
-});
-showSelected(); // boxes can be checked before this script runs
+}

@@ -5,7 +5,7 @@
 //
 //   - A dialog is read from the server when it opens. So it shows the present, and has nothing from its last use.
 //   - A form that updates something (PUT) sends only the fields that the user has changed.
-//   - A form with a plan makes a change only with the token of a plan that the user has seen.
+//   - A form with a plan makes a change only with a plan that was on the screen before the confirming press began.
 //
 // These attributes describe a form:
 //
@@ -104,6 +104,12 @@ function fieldsOf(form) {
   return fields;
 }
 
+// changesNothing reports whether a dialog would send an update without any of its visible fields.
+function changesNothing(form, fields) {
+  const visible = all("dialog [name]:not([type=hidden])", form);
+  return form.dataset.api === "PUT" && visible.length > 0 && !visible.some(field => fields.has(field.name));
+}
+
 document.addEventListener("input", ({ target }) => {
   if (!target.form) return;
   if (target.name && target.form.querySelector("[data-if-harm]:enabled")) { // The new values may be harmless.
@@ -124,6 +130,14 @@ function showError(form, text) {
   const place = form.querySelector(".error");
   if (place) Object.assign(place, { textContent: text, hidden: !text });
   else if (text) toast(text);
+}
+
+// errorText returns the text of an error. One about a parameter gets the label of its field instead of the API's name.
+function errorText(form, error) {
+  const field = all("[name]", form).find(e => e.name === error.result?.parameter);
+  const label = field?.closest("fieldset")?.querySelector("legend") ?? field?.closest("label");
+  const name = field?.getAttribute("aria-label") ?? [...label?.childNodes ?? []].find(node => node.nodeType === Node.TEXT_NODE)?.data;
+  return name ? `${name.replace(/[:：]$/, "")}: ${error.result.problem}` : error.message;
 }
 
 // Plans.
@@ -178,7 +192,7 @@ async function review(form) {
     showError(form, "");
     showPlan(form, plan, fields);
   } catch (error) {
-    showError(form, error.message);
+    showError(form, errorText(form, error));
   } finally {
     list.removeAttribute("aria-busy");
   }
@@ -187,13 +201,31 @@ document.addEventListener("change", ({ target }) => {
   if (target.name && target.matches("dialog[open] [data-plan=open] *")) review(target.form);
 });
 
+// A press can replace the plan before it ends: it takes the focus from a field, whose change asks for a new plan. So
+// plansAtPress has, by form, the entry of shownPlans at the beginning of the press or key that submits the form.
+const plansAtPress = new WeakMap();
+function beginPress({ target }) {
+  const form = target.closest("[data-plan]");
+  if (form) plansAtPress.set(form, shownPlans.get(form));
+}
+document.addEventListener("pointerdown", event => { if (event.target.closest("[type=submit]")) beginPress(event); }, { capture: true });
+document.addEventListener("keydown", event => {
+  const submits = event.key === "Enter" || (event.key === " " && event.target.type === "submit");
+  if (submits && !event.repeat) beginPress(event);
+}, { capture: true });
+
+// takeSeenPlan returns the entry of shownPlans that a submission confirms. Assistive technology submits without a press.
+function takeSeenPlan(form) {
+  const seen = (plansAtPress.has(form) ? plansAtPress : shownPlans).get(form);
+  plansAtPress.delete(form);
+  return seen;
+}
+
 // acceptedPlan returns the plan for some fields if the user has seen all that it says. Otherwise it shows the plan.
-async function acceptedPlan(form, fields) {
-  const seen = shownPlans.get(form);
-  if (seen?.fields === String(fields)) return seen.plan;
-  const plan = await askForPlan(form, fields);
-  showPlan(form, plan, fields);
-  if (sameLines(plan, seen?.plan) && form.checkValidity()) return plan;
+async function acceptedPlan(form, fields, seen) {
+  if (shownPlans.get(form)?.fields !== String(fields)) showPlan(form, await askForPlan(form, fields), fields);
+  const { plan } = shownPlans.get(form);
+  if (sameLines(plan, seen?.plan) && form.checkValidity()) return seen?.fields === String(fields) ? seen.plan : plan;
   askAgain(form, say("confirmPlan"));
   return null;
 }
@@ -214,13 +246,19 @@ document.addEventListener("keydown", event => {
 // change sends a form. If the server refuses it with a newer plan, the user is asked again.
 async function change(form) {
   const fields = fieldsOf(form), planned = form.matches("[data-plan]");
-  const plan = planned && await acceptedPlan(form, fields);
+  if (!planned && changesNothing(form, fields)) {
+    form.closest("dialog").close();
+    toast(say("unchanged"));
+    return;
+  }
+  const plan = planned && await acceptedPlan(form, fields, takeSeenPlan(form));
   if (planned && (!plan || !form.closest("dialog").open)) return; // the user may have cancelled during the check
   const request = new URLSearchParams(fields);
   if (plan) request.set("confirm", plan.token);
   try {
     await showResult(form, fields, await callAPI(form.dataset.api, form.getAttribute("action"), request), plan);
   } catch (error) {
+    if (!error.status && form.dataset.api !== "GET") throw new Error(say("unanswered"), { cause: error });
     if (!error.result?.plan) throw error;
     if (!planned) { // the page itself is the plan
       reloadWith(say("outdated"));
@@ -268,7 +306,7 @@ document.addEventListener("submit", async event => {
   try {
     await change(form);
   } catch (error) {
-    showError(form, error.message);
+    showError(form, errorText(form, error));
   } finally {
     form.removeAttribute("aria-busy");
   }

@@ -22,9 +22,12 @@ import (
 const confinedPassword = "long enough"
 
 // startConfined starts a console with the user eve, who is an admin of the namespace test.
-func startConfined(t *testing.T) (*rig, *auth.Directory) {
+func startConfined(t *testing.T) (*rig, *auth.Directory) { return startConfinedWith(t, options{}) }
+
+func startConfinedWith(t *testing.T, o options) (*rig, *auth.Directory) {
 	users := auth.NewDirectory(auth.DirectoryConfig{Store: metadata.InMemory(), Guard: auth.NewGuard(auth.Config{})})
-	r := startWith(t, options{users: users})
+	o.users = users
+	r := startWith(t, o)
 	r.must("POST", "/users", map[string]any{"name": "eve", "password": confinedPassword, "role": "operator"}, nil)
 	confine := &auth.Command{Op: auth.OpConfine, Name: "eve", Entries: auth.ConfinedEntries("test", auth.Admin)}
 	if _, err := users.Do(t.Context(), auth.Change{}, confine); err != nil {

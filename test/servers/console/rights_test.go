@@ -147,7 +147,7 @@ func TestNoOperationShowsADeniedTopic(t *testing.T) {
 		}
 	}
 	want := []string{
-		"/messages", "/messages/search", "/messages/export",
+		"/messages", "/messages/download", "/messages/search", "/messages/export",
 		"/messages/{topic}/{place}", "/messages/{topic}/{place}/body", "/groups/{group}", "/dead-letters/{group}", "/dead-letters/{group}/export",
 		"/transactions/{transaction}",
 	}

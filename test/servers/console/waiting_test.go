@@ -156,6 +156,9 @@ func TestTransactions(t *testing.T) {
 	testrun.Eventually(t, "its page says that it was sent again", func() bool {
 		return strings.Contains(r.page(lost.Path()), "already sent again to topic payments")
 	})
+	if page := r.page(lost.Path()); !strings.Contains(page, `name="again"`) {
+		t.Errorf("the dialog cannot send it once more:\n%s", page)
+	}
 	if again := r.find("topic=" + url.QueryEscape(protocol.TopicTransCheckMax)); again.Delivery != messagestory.WasDelivered {
 		t.Errorf("after it was sent again: %+v", again)
 	}

@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/access/quota"
 	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
 	"github.com/goddard-mq/goddard/internal/console/api"
@@ -46,15 +47,33 @@ type quotaSubject struct {
 
 type quotaInput struct {
 	quotaSubject
+	Namespace   string `json:"inNamespace" doc:"namespace that is put before the name of a topic or group; default: the name is complete"`
 	Messages    *int64 `json:"messages" doc:"maximum number of messages sent per second or, for a consumer group, delivered per second; 0 means no limit; default: unchanged"`
 	Bytes       *int64 `json:"bytes" doc:"maximum number of bytes sent per second, counting bodies and properties; not for groups; 0 means no limit; default: unchanged"`
 	ReadBytes   *int64 `json:"readBytes" doc:"maximum number of bytes delivered per second; not for groups; 0 means no limit; default: unchanged"`
 	Connections *int64 `json:"connections" doc:"maximum number of connections; only for users; 0 means no limit; default: unchanged"`
 }
 
+// completeName gives the name of a topic or group its namespace.
+func (in *quotaInput) completeName() error {
+	switch {
+	case in.Namespace == "" || in.Kind == "user":
+		return nil
+	case namespace.Check(in.Namespace) != nil:
+		return apierror.Invalid("a namespace has 1 to 64 letters, digits or characters of _ - |, and is no system name")
+	case in.Name == "*":
+		return apierror.Invalid("the default quota applies to all namespaces, so it cannot be set within one")
+	}
+	in.Name = namespace.Full(in.Namespace, in.Name)
+	return nil
+}
+
 func SetQuota(ctx context.Context, c *api.Call, in *quotaInput) (*api.Done, error) {
 	if cmp.Or(in.Messages, in.Bytes, in.ReadBytes, in.Connections) == nil {
 		return nil, apierror.Invalid("set at least one limit; 0 means no limit")
+	}
+	if err := in.completeName(); err != nil {
+		return nil, err
 	}
 	change := quota.Change{Subject: quota.Subject(in.quotaSubject), Messages: in.Messages, Bytes: in.Bytes, ReadBytes: in.ReadBytes, Connections: in.Connections}
 	_, err := accessadmin.ChangeQuota(ctx, c.Admin, c.Target, change)

@@ -48,6 +48,11 @@ type deadLetter struct {
 // Open returns the number of dead letters that were not resent.
 func (p *DeadLetterPage) Open() int64 { return p.Count - p.Resent }
 
+// Interrupted reports whether the newest job may have ended without storing all its progress.
+func (p *DeadLetterPage) Interrupted() bool {
+	return len(p.Jobs) > 0 && (p.Jobs[0].Running() || p.Jobs[0].Error == resend.SilentJob)
+}
+
 // examined is the number of dead letters whose reasons a page counts, and the most that it lists.
 const examined = 2000
 

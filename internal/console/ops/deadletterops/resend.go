@@ -19,14 +19,13 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/apierror"
-	"github.com/goddard-mq/goddard/internal/console/ops/messageops"
 	"github.com/goddard-mq/goddard/internal/console/resend"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 type resendInput struct {
 	api.GroupName
-	Places []string `json:"places" selects:"true" doc:"positions of the dead letters to resend, each in the form broker:queue@offset; if given, it must not be empty, and only state still filters; default: all dead letters that match the filters"`
+	Places []string `json:"places" selects:"true" doc:"positions of the dead letters to resend, each in the form broker:queue@offset, which may be followed by a space and the id that the message must have; if given, it must not be empty, and only state still filters; default: all dead letters that match the filters"`
 	letterFilter
 	ToTopic bool    `json:"toTopic" doc:"true sends the messages to their original topic, where all groups receive them; default: only this group receives them"`
 	Rate    float64 `json:"rate" doc:"maximum number of messages to resend per second; default: no limit"`
@@ -135,7 +134,7 @@ func confined(all *groupadmin.DeadLetters, p *change.Plan) *groupadmin.DeadLette
 func (r *resending) matching(ctx context.Context, letters *groupadmin.DeadLetters) ([]topicadmin.QueueSpan, error) {
 	sel := selectLetters(r.c, r.in.Group, r.in.letterFilter, resentFilter{})
 	for _, text := range r.in.Places {
-		place, err := messageops.ParsePlace(text)
+		place, err := selectedPlace(ctx, r.c, r.in.Group, text)
 		if err != nil {
 			return nil, err
 		}

@@ -54,7 +54,7 @@ func (p *GroupPage) findCauses(
 ) []groupcause.Cause {
 	finder := groupcause.Finder{Admin: c.Admin, Target: c.Target}
 	for i := range consumers {
-		if consumers[i].Info == nil {
+		if consumers[i].Silent() {
 			finder.Silent = append(finder.Silent, consumers[i].ClientID)
 		}
 	}
@@ -62,7 +62,7 @@ func (p *GroupPage) findCauses(
 	causes, reports := finder.Causes(ctx, append(faults, p.failingQueues(c, consumers, faults)...))
 	for i := range causes {
 		f := &causes[i]
-		if p.waitsAfterSkip(f.StuckMember()) { // Its next message is not to blame.
+		if f.Silent == "" && p.waitsAfterSkip(f.StuckMember()) { // Its next message is not to blame.
 			f.Hangs, f.Blockers = true, nil
 		}
 		p.addStacks(reports[p.Name][f.StuckMember()])

@@ -20,6 +20,11 @@ func FaultText(c *api.Call, f *groupcause.Cause) string {
 			f.StuckMember())
 	case len(f.Blockers) > 0:
 		return blockersText(c, f.Blockers)
+	case f.Silent != "":
+		return silentText(c, f.Silent)
+	case f.Unpolled:
+		return c.Say("Member %s is a pull consumer that owns queues of topic %s, but shows no sign of polling them. Poll and commit in the application, or remove that consumer from the group.",
+			f.StuckMember(), f.Topic)
 	case f.Rates == nil:
 		return f.Text
 	}
@@ -29,6 +34,10 @@ func FaultText(c *api.Call, f *groupcause.Cause) string {
 		text += " " + c.Say("More members or faster handlers help.")
 	}
 	return text
+}
+
+func silentText(c *api.Call, member string) string {
+	return c.Say("Member %s does not respond, so its messages wait. Its process may be frozen or cut off: restart it.", member)
 }
 
 // blockersText names the first of the messages that block a group. Only a user who may read its topic gets its key, id and age.

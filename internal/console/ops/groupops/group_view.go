@@ -6,7 +6,6 @@ package groupops
 import (
 	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -101,6 +100,7 @@ type memberRow struct {
 	PausedBy      string    `json:"pausedBy,omitempty" doc:"client id or host with which the member was paused; set only in the member list of a group"`
 
 	ordered bool // is true if the member consumes in order
+	silent  bool // is true if the member has not responded in time
 }
 
 // OfKafka reports whether the member is a client of Kafka, about which little is known.
@@ -121,7 +121,7 @@ func ShowGroup(ctx context.Context, c *api.Call, in *groupQuery) (*GroupPage, er
 	}
 	p := &GroupPage{Range: part.Name, Reasons: []api.Problem{}, Blocked: []blockedQueue{}, Resets: []*watch.Reset{}, Queues: []groupQueue{}, Consumers: []memberRow{}}
 	p.GroupRow = GroupRow{Name: in.Group, Dead: c.Snap.DeadLetters[in.Group], Open: c.OpenLetters(in.Group), Topics: []string{}}
-	p.Replays = c.Jobs.Replays(in.Group)
+	p.Replays = c.Jobs.ReplaysSinceCreation(in.Group)
 	if g := c.Snap.Groups[in.Group]; g != nil {
 		p.GroupRow = GroupRowOf(c, in.Group)
 	}
@@ -259,7 +259,8 @@ func (p *GroupPage) setMembers(consumers []groupadmin.Consumer) {
 		row := memberRow{Client: m.ClientID, Address: m.ClientAddr, Language: m.Language, Version: groupadmin.VersionOf(m.Connection), Subscriptions: []string{}}
 		if m.Info == nil {
 			row.Error = "no response"
-			if m.Err != nil && !errors.Is(m.Err, context.DeadlineExceeded) {
+			row.silent = m.Silent()
+			if m.Err != nil && !row.silent {
 				row.Error = m.Err.Error()
 			}
 			p.Consumers = append(p.Consumers, row)
@@ -324,6 +325,11 @@ func (p *GroupPage) olderThanReset() bool {
 	return slices.ContainsFunc(p.Queues, func(q groupQueue) bool { return q.Older })
 }
 
+// resetLately reports whether the rates that members report may be from before a reset or a skip. They cover about a minute.
+func (p *GroupPage) resetLately() bool {
+	return len(p.Resets) > 0 && time.Since(p.Resets[0].At) < 2*time.Minute
+}
+
 // explain sets the reasons why the group may be behind, the most likely first. Members of a group that pops own no queues.
 func (p *GroupPage) explain(c *api.Call, causes []groupcause.Cause, pops bool) {
 	add := func(level, format string, args ...any) {
@@ -334,6 +340,11 @@ func (p *GroupPage) explain(c *api.Call, causes []groupcause.Cause, pops bool) {
 	}
 	if p.Members == 0 && p.Lag > 0 && (len(p.Blocked) == 0 || p.Blocked[0].Deliveries != 1) { // A first delivery shows a consumer.
 		add(api.LevelError, "No consumer is connected. Messages wait until one starts.")
+	}
+	for _, m := range p.Consumers {
+		if m.silent && m.PausedBy == "" && p.Lag > 0 {
+			add(api.LevelError, "%s", silentText(c, m.Client))
+		}
 	}
 	if p.Throttled > 0 {
 		p.Reasons = append(p.Reasons, api.Problem{Level: api.LevelWarning, Text: c.Say("The group is held back by its quota of %d messages per second. More members do not help.", p.Throttled), Path: "/quotas"})
@@ -346,8 +357,11 @@ func (p *GroupPage) explain(c *api.Call, causes []groupcause.Cause, pops bool) {
 		add(api.LevelWarning, "Members still work on messages that they received before the offsets were reset. After these, they continue at the new offsets.")
 	}
 	for i := range causes {
-		if f := &causes[i]; !older || f.Kind != protocol.FaultStuckMember || f.Hangs || len(f.Blockers) > 0 {
-			add(api.LevelError, "%s", FaultText(c, f))
+		f := &causes[i]
+		text := FaultText(c, f)
+		said := f.Silent != "" && slices.ContainsFunc(p.Reasons, func(r api.Problem) bool { return r.Text == text })
+		if !said && (!older || f.Kind != protocol.FaultStuckMember || f.Hangs || len(f.Blockers) > 0) {
+			add(api.LevelError, "%s", text)
 		}
 	}
 	if p.Differ && !p.checked {
@@ -355,12 +369,16 @@ func (p *GroupPage) explain(c *api.Call, causes []groupcause.Cause, pops bool) {
 	}
 	for _, m := range p.Consumers {
 		switch {
-		case m.PausedBy != "":
+		case m.PausedBy != "", m.silent && p.Lag > 0:
 		case m.Error != "":
 			add(api.LevelWarning, "Member %s does not report its state: %s.", m.Client, m.Error)
 		case slices.ContainsFunc(p.Blocked, func(b blockedQueue) bool { return b.Member == m.Client }):
 		case p.waitsAfterSkip(m.Client), slices.ContainsFunc(causes, func(f groupcause.Cause) bool { return f.Hangs && f.StuckMember() == m.Client }):
-		case m.Failed > m.OK && (!m.ordered || p.Lag > 0): // An ordered member that has no lag is past its failures.
+		case m.Failed > m.OK && m.ordered:
+			if p.Lag > 0 && !p.resetLately() { // Otherwise the member is past its failures.
+				add(api.LevelWarning, "Member %s consumes in order, and most of its attempts in the last minute have failed. Its log shows the reasons.", m.Client)
+			}
+		case m.Failed > m.OK:
 			add(api.LevelError, "Member %s fails on most messages. The dead letters and the retry topic show the reasons.", m.Client)
 		case m.Queues == 0 && !pops && p.Model != string(protocol.Broadcasting) && p.Members > p.mostQueues():
 			add(api.LevelWarning, "Member %s has no queue: there are more members than queues. Add queues to the topic, or stop the member.", m.Client)

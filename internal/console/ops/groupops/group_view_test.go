@@ -6,6 +6,7 @@ package groupops
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/watch"
@@ -32,5 +33,22 @@ func TestAdviceAboutMembersNeedsEvidence(t *testing.T) {
 		if (got == "") != (row.want == "") || !strings.Contains(got, row.want) {
 			t.Errorf("%s: the advice is %q, want %q", situation, got, row.want)
 		}
+	}
+}
+
+func TestAdviceAboutAnOrderedMemberThatHasFailed(t *testing.T) {
+	t.Parallel()
+	explain := func(resets ...*watch.Reset) []api.Problem {
+		p := GroupPage{Enabled: true, Queues: []groupQueue{{Topic: "orders"}}, Resets: resets}
+		p.Consumers = []memberRow{{Client: "m", Queues: 1, Failed: 1, ordered: true}}
+		p.Members, p.Lag = 1, 5
+		p.explain(&api.Call{Snap: &watch.Snapshot{}}, nil, false)
+		return p.Reasons
+	}
+	if got := explain(); len(got) != 1 || strings.Contains(got[0].Text, "dead letters") {
+		t.Errorf("without a skip: %+v", got)
+	}
+	if got := explain(&watch.Reset{At: time.Now()}); len(got) != 0 {
+		t.Errorf("after a skip: %+v", got)
 	}
 }

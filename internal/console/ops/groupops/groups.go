@@ -229,6 +229,7 @@ func DeleteGroup(ctx context.Context, c *api.Call, in *groupRemoval) (*api.DoneW
 		return nil, err
 	}
 	c.Watcher.Resets.Forget(c.Snap.Cluster, in.Group)
+	c.Jobs.NoteDeletion(in.Group)
 	text := c.Deleted("Group %s was deleted.", in.Group, !protocol.IsPredefinedGroup(in.Group))
 	return &api.DoneWarned{Message: text, Location: "/groups", Warned: c.Translate(plan).Costs()}, nil
 }

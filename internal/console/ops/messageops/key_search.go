@@ -25,15 +25,19 @@ const shownByKey = 200
 type keyHit struct {
 	MessageRow
 	hasText bool // the body contains the text of the search
+	cancels bool // it is the record that cancels a timed message
 	waiting bool // see admin.Stored.IsWaiting
 }
 
 // findKey sets the messages with a key or id.
-func findKey(ctx context.Context, c *api.Call, list *MessageList) error {
-	in := &list.Query
+func findKey(ctx context.Context, c *api.Call, in *MessagesQuery, list *MessageList) error {
 	m, err := messageadmin.ByOffsetID(ctx, c.Admin, c.Target, in.Key)
 	if err == nil && namespace.Holds(c.Namespace, &m.Record) && (in.Topic == "" || in.Topic == string(m.Topic) || in.Topic == m.Origin()) {
-		list.Messages = append(list.Messages, RowOf(m))
+		if in.selection().Matches(m) {
+			list.Messages = append(list.Messages, RowOf(m))
+		} else {
+			list.OtherText = !(&MessagesQuery{Text: in.Text}).selection().Matches(m)
+		}
 	}
 	// One more than a page shows whether there is another page.
 	query := messageadmin.KeyQuery{Topic: in.Topic, Key: in.Key, Since: in.Since, Max: shownByKey + 1}
@@ -61,13 +65,14 @@ func findKey(ctx context.Context, c *api.Call, list *MessageList) error {
 		ids[h.ID] = ids[h.ID] || !h.waiting
 	}
 	for _, h := range hits { // of a message that waits only the newest copy, and none if the message is in the list as delivered
-		if h.hasText && !paths[h.Path()] && !(h.waiting && ids[h.ID]) {
+		list.OtherText = list.OtherText || (!h.hasText && !h.cancels)
+		if h.hasText && !h.cancels && !paths[h.Path()] && !(h.waiting && ids[h.ID]) {
 			paths[h.Path()], ids[h.ID] = true, true
 			list.Messages = append(list.Messages, h.MessageRow)
 		}
 	}
 	setDelivery(ctx, c, list.Messages)
-	if len(hits)+len(list.Messages) == 0 {
+	if len(hits)+len(list.Messages) == 0 && !list.OtherText {
 		explainAbsence(ctx, c, list)
 	}
 	return nil
@@ -82,7 +87,7 @@ func keyHits(ctx context.Context, c *api.Call, list *MessageList, query messagea
 		if !namespace.Holds(c.Namespace, &m.Record) {
 			return
 		}
-		h := keyHit{RowOf(m), m.Property(message.PropTimerDelUniqueKey) == "" && sel.Matches(m), m.IsWaiting()}
+		h := keyHit{RowOf(m), sel.Matches(m), m.Property(message.PropTimerDelUniqueKey) != "", m.IsWaiting()}
 		mu.Lock()
 		defer mu.Unlock()
 		hits = append(hits, h)

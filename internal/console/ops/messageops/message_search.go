@@ -13,6 +13,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/messagesearch"
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/apierror"
+	"github.com/goddard-mq/goddard/internal/console/naming"
 	"github.com/goddard-mq/goddard/internal/wire/match"
 )
 
@@ -22,7 +23,7 @@ type ScanConditions struct {
 	Text        api.RawText `json:"text" doc:"return only messages whose body contains this text, also with JSON escapes or in GBK"`
 	Tag         string      `json:"tag" doc:"return only messages with one of these tags, separated by ||"`
 	SQL         string      `json:"sql" doc:"return only messages whose properties match this SQL92 condition"`
-	Key         string      `json:"key" doc:"return only messages with this key or unique id"`
+	Key         string      `json:"key" doc:"return only messages with this key, unique id or offset id"`
 	LiteTopic   string      `json:"liteTopic" doc:"return only messages of this lite topic"`
 	Queues      []string    `json:"queue" doc:"search only this queue, given as BROKER:NUMBER; can be repeated"`
 	Since       time.Time   `json:"since" doc:"search only messages that were stored at or after this time"`
@@ -80,6 +81,7 @@ func ScanMessages(ctx context.Context, c *api.Call, in *scanQuery) (*ScanResult,
 	case in.Limit < 0 || in.Limit > maxScanRows:
 		return nil, apierror.Invalid("the limit must be between 1 and %d", maxScanRows)
 	}
+	in.resolveOffsetID(ctx, c)
 	search, err := messagesearch.New(in.query())
 	if err != nil {
 		return nil, err
@@ -109,6 +111,23 @@ func ScanMessages(ctx context.Context, c *api.Call, in *scanQuery) (*ScanResult,
 		result.Notes = append(result.Notes, note.Text(c.Say))
 	}
 	return result, nil
+}
+
+// resolveOffsetID replaces a key that is the offset id of a selected message by the place of that message. No property
+// has such an id, so the brokers could not compare it.
+func (in *ScanConditions) resolveOffsetID(ctx context.Context, c *api.Call) {
+	m, err := messageadmin.ByOffsetID(ctx, c.Admin, c.Target, in.Key)
+	if err != nil || string(m.Topic) != in.Topic {
+		return
+	}
+	queue := naming.QueueText(m.Broker, m.QueueID)
+	inQueues := len(in.Queues) == 0 || slices.Contains(in.Queues, queue)
+	inOffsets := m.QueueOffset >= in.FromOffset && (in.UntilOffset == nil || m.QueueOffset < *in.UntilOffset)
+	if inQueues && inOffsets {
+		in.Key = ""
+		in.Queues = []string{queue}
+		in.FromOffset, in.UntilOffset = m.QueueOffset, new(m.QueueOffset+1)
+	}
 }
 
 func (in *scanQuery) query() messagesearch.Query {

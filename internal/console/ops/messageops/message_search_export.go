@@ -18,6 +18,17 @@ import (
 // slow download must not hold up the pages.
 const MaxExports = 2
 
+// beginExport counts an export until ctx ends, or refuses it.
+func beginExport(ctx context.Context, c *api.Call) error {
+	select {
+	case c.Exports <- struct{}{}:
+		context.AfterFunc(ctx, func() { <-c.Exports })
+		return nil
+	default:
+		return apierror.Refused(http.StatusTooManyRequests, "too many searches at the moment: try again later")
+	}
+}
+
 type scanExportQuery struct {
 	ScanConditions
 	ExportOptions
@@ -26,11 +37,8 @@ type scanExportQuery struct {
 // ExportMatches writes all matches of a search, and then a record for each part that could not be searched.
 // Without a match, it also writes a record for each hint.
 func ExportMatches(ctx context.Context, c *api.Call, in *scanExportQuery) (*api.Download, error) {
-	select {
-	case c.Exports <- struct{}{}:
-		context.AfterFunc(ctx, func() { <-c.Exports })
-	default:
-		return nil, apierror.Refused(http.StatusTooManyRequests, "too many searches at the moment: try again later")
+	if err := beginExport(ctx, c); err != nil {
+		return nil, err
 	}
 	// A short search finds mistakes while the response can still have an error status. It also reserves the memory.
 	trial := &scanQuery{ScanConditions: in.ScanConditions, Limit: 1}

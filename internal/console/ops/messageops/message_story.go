@@ -80,7 +80,7 @@ func (p *MessagePage) setStory(ctx context.Context, c *api.Call, m *messageadmin
 	story := result.Stories[0]
 	p.Traced = story.Traced
 	for i := range story.Steps {
-		p.Events = append(p.Events, eventOf(c, &story.Steps[i], m))
+		p.addEvent(c, eventOf(c, &story.Steps[i], m))
 	}
 	if p.DeadOf != "" {
 		p.Groups = append(p.Groups, trackRow{Group: p.DeadOf, State: protocol.StatusDeadLetter, Path: p.Path()})
@@ -89,6 +89,19 @@ func (p *MessagePage) setStory(ctx context.Context, c *api.Call, m *messageadmin
 	for _, g := range story.Groups(m) {
 		p.Groups = append(p.Groups, trackRowOf(&g))
 	}
+}
+
+// addEvent adds an event. What a reader does with several copies at present becomes one event, with the newest copy last.
+func (p *MessagePage) addEvent(c *api.Call, e Event) {
+	if n := len(p.Events); n > 0 && e.Present && e.Group != "" {
+		last := &p.Events[n-1]
+		if last.Present && last.Group == e.Group && (last.Client == "" || last.Client == e.Client) {
+			e.Text = last.Text + " " + c.Say("A later copy:") + " " + e.Text
+			*last = e
+			return
+		}
+	}
+	p.Events = append(p.Events, e)
 }
 
 // eventOf converts a step for the page of the message m.
@@ -125,6 +138,10 @@ func trackRowOf(g *messagestory.Group) trackRow {
 	switch {
 	case g.Consumed && (g.Status == protocol.StatusPassed || g.Status == protocol.StatusUnknown):
 		row.State = "consumed"
+	case g.Status == protocol.StatusPassed && g.Certain:
+		row.State = "consumed"
+	case g.Status == protocol.StatusPassed:
+		row.Probably = g.Unskipped
 	case g.DeadLetter != nil:
 		row.Path = pathOf(g.DeadLetter)
 	case g.Status == protocol.StatusDeadLetter:

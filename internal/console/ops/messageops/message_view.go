@@ -53,7 +53,7 @@ type MessagePage struct {
 	Events     []Event    `json:"events" doc:"what has happened to the message, the oldest event first, and then its present state"`
 	Traced     bool       `json:"traced" doc:"true if clients have reported trace events for the message"`
 
-	Resent time.Time `json:"resent,omitzero" doc:"time at which this dead letter was resent; absent for other messages, and if it has not been resent"`
+	Resent time.Time `json:"resent,omitzero" doc:"time at which this dead letter or given-up transaction was resent; absent for other messages, and if it has not been resent"`
 }
 
 // waiting describes what happened to a message that was stored to be delivered later.
@@ -73,6 +73,8 @@ type trackRow struct {
 	State string `json:"state" doc:"state of the message in the group; passed means that the group is past the message, but it is unknown whether the group consumed or skipped it" enum:"consumed|acknowledged|passed|waiting|in-flight|filtered|unknown|dead-letter|broadcast|other-side"`
 	Side  string `json:"side,omitempty" doc:"the lane or base group that gets the message instead; present only with the state other-side"`
 	Path  string `json:"path,omitempty" doc:"path of the console page that shows the dead letter; absent if the message is not a dead letter of the group"`
+
+	Probably bool `json:"probablyConsumed,omitempty" doc:"true with the state passed if the group has not skipped the message; its filter may have rejected it, or it may have started later"`
 }
 
 // Limits of what is shown of a body.
@@ -102,6 +104,12 @@ func describe(ctx context.Context, c *api.Call, m *messageadmin.Stored) *Message
 			_ = c.Jobs.Load(ctx, c.Admin, p.DeadOf, letters.Spans) // The page shows what is known.
 		}
 		p.Resent = c.Jobs.ResentAt(p.DeadOf, m.Place())
+	}
+	if p.Topic == protocol.TopicTransCheckMax {
+		if spans, err := topicadmin.Spans(ctx, c.Admin, c.Target, p.Topic); err == nil {
+			_ = c.Jobs.Load(ctx, c.Admin, p.Topic, spans) // The page shows what is known.
+		}
+		p.Resent = c.Jobs.ResentAt(p.Topic, m.Place())
 	}
 	p.setBody(m)
 	message.EachProperty(m.Properties, func(name, value []byte) bool {

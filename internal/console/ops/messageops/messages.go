@@ -36,6 +36,28 @@ type MessagesQuery struct {
 	Until time.Time `json:"until" doc:"return only messages that were stored before this time"`
 }
 
+// selection returns the test for the text and the times of the query.
+func (in *MessagesQuery) selection() *messageadmin.Selection {
+	sel := &messageadmin.Selection{Text: in.Text, Decode: FromGBK, Since: in.Since}
+	if !in.Until.IsZero() {
+		sel.Until = in.Until.Add(-time.Nanosecond)
+	}
+	return sel
+}
+
+// before returns the part of the query that ends before a time. The zero time changes nothing.
+func (in MessagesQuery) before(t time.Time) *MessagesQuery {
+	if !t.IsZero() && (in.Until.IsZero() || t.Before(in.Until)) {
+		in.Until = t
+	}
+	return &in
+}
+
+type messagePageQuery struct {
+	MessagesQuery
+	Before time.Time `json:"before" doc:"field older of the previous response, to get the next page of the same search"`
+}
+
 type MessageList struct {
 	Query    MessagesQuery `json:"-"`
 	Messages []MessageRow  `json:"messages" doc:"messages that were found, the newest first"`
@@ -46,7 +68,9 @@ type MessageList struct {
 	Similar  []string      `json:"-"` // topics that may have been meant, if there is no such topic
 	Read     int64         `json:"readMessages,omitempty" doc:"number of messages whose body was compared with the parameter text; present only for a search by text without a key"`
 	Notes    []string      `json:"notes,omitempty" doc:"what was searched, and whether messages have expired there; present only if a search for a key has no result"`
-	Older    time.Time     `json:"older,omitzero" doc:"value to send as the parameter until to get the next page; absent if there are no older messages"`
+	Older    time.Time     `json:"older,omitzero" doc:"value to send as the parameter before to get the next page; absent if there are no older messages"`
+
+	OtherText bool `json:"otherText,omitempty" doc:"true if messages with the key were left out, because their bodies do not contain the text"`
 }
 
 type MessageRow struct {
@@ -120,10 +144,10 @@ func IsText(b []byte) bool {
 // in the same millisecond as its last one: the rest of a batch.
 const ShownMessages = 50
 
-func FindMessages(ctx context.Context, c *api.Call, in *MessagesQuery) (*MessageList, error) {
-	list := &MessageList{Query: *in, Messages: []MessageRow{}}
+func FindMessages(ctx context.Context, c *api.Call, in *messagePageQuery) (*MessageList, error) {
+	list := &MessageList{Query: in.MessagesQuery, Messages: []MessageRow{}}
 	if in.Key == "" && in.Topic == "" {
-		list.Vague = *in != MessagesQuery{}
+		list.Vague = in.MessagesQuery != MessagesQuery{}
 		return list, nil
 	}
 	end, err := BeginSearch(ctx, c)
@@ -135,7 +159,7 @@ func FindMessages(ctx context.Context, c *api.Call, in *MessagesQuery) (*Message
 	if in.Key != "" {
 		search = findKey
 	}
-	err = search(ctx, c, list)
+	err = search(ctx, c, in.before(in.Before), list)
 	if errors.Is(err, admin.ErrNoTopic) {
 		list.NoTopic, list.Similar = true, naming.Similar(in.Topic, c.Snap.Topics)
 		err = &api.ShownError{Err: err, Result: list}
@@ -209,14 +233,13 @@ func searchOrder(s *watch.Snapshot) []string {
 const DefaultMaxRead = 50_000
 
 // browse sets the newest messages of a topic that match the query.
-func browse(ctx context.Context, c *api.Call, list *MessageList) error {
-	in := &list.Query
+func browse(ctx context.Context, c *api.Call, in *MessagesQuery, list *MessageList) error {
 	spans, err := topicadmin.Spans(ctx, c.Admin, c.Target, in.Topic)
 	if err = c.Partial(err); err != nil {
 		return err
 	}
 	query := messagesearch.PageQuery{Since: in.Since, Until: in.Until, Count: ShownMessages, MaxRead: c.MaxRead}
-	sel := messageadmin.Selection{Text: in.Text, Decode: FromGBK}
+	sel := in.selection()
 	page, err := messagesearch.ReadPage(ctx, c.Admin, spans, query, func(m *messageadmin.Stored) (MessageRow, bool) {
 		if !sel.Matches(m) {
 			return MessageRow{}, false

@@ -71,7 +71,7 @@ func (in *NewMessage) message(topic string) (*client.Message, error) {
 	case len(m.Body) == 0 && !in.Tombstone:
 		return nil, apierror.Invalid("the message is empty: it needs a body")
 	case in.Delay > int64(math.MaxInt64/time.Second):
-		return nil, apierror.Invalid("%s: %v", "delaySeconds", strconv.ErrRange)
+		return nil, apierror.BadParameter("delaySeconds", strconv.ErrRange)
 	case !in.DeliverAt.IsZero():
 		m.Delivery = client.At(in.DeliverAt)
 	case in.Delay > 0:

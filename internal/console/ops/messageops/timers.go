@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -26,6 +27,8 @@ type timerQuery struct {
 	Since time.Time `json:"since" time:"ahead" doc:"return only messages that are due at or after this time; a duration such as 10m counts forward from now"`
 	Until time.Time `json:"until" time:"ahead" doc:"return only messages that are due before this time; a duration such as 10m counts forward from now"`
 
+	Cursor string `json:"cursor" doc:"field cursor of the previous response, to get the next page"`
+
 	Sort string `json:"sort" enum:"due|topic|keys|stored" doc:"column by which the list is sorted; default: the earliest delivery first"`
 	api.Ordering
 }
@@ -37,7 +40,8 @@ type TimerList struct {
 	Total  int64        `json:"total" doc:"number of all waiting timed messages, regardless of the filters"`
 
 	Matching int64     `json:"matching,omitempty" doc:"number of timed messages that match the filters; absent if 0, or if more than 500 match a time"`
-	Later    time.Time `json:"later,omitzero" doc:"value to send as the parameter since to get the next page; absent if there is none"`
+	Later    time.Time `json:"later,omitzero" doc:"time at which the first message of the next page is due; absent if there is none, or if this page begins at the same time"`
+	Cursor   string    `json:"cursor,omitempty" doc:"value to send as the parameter cursor to get the next page; absent if there is none"`
 
 	// RocketMQ's brokers have no request for this list.
 	Unknown bool `json:"unknown" doc:"true if the brokers cannot list timed messages; you can still cancel a message with its handle"`
@@ -89,6 +93,9 @@ func timer(ctx context.Context, c *api.Call, h protocol.RecallHandle) (*messagea
 // maxTimers is the number of timed messages in a list.
 const maxTimers = 500
 
+// timerCursor is the format of a cursor: the time of delivery, the physical offset and the broker.
+const timerCursor = "%d:%d:%s"
+
 func ListTimers(ctx context.Context, c *api.Call, in *timerQuery) (*TimerList, error) {
 	list := &TimerList{Query: *in, Timers: []timerRow{}, Topics: []topicCount{}}
 	counts, err := messageadmin.TimerCounts(ctx, c.Admin, c.Target)
@@ -104,6 +111,13 @@ func ListTimers(ctx context.Context, c *api.Call, in *timerQuery) (*TimerList, e
 		list.Total += counts[topic]
 	}
 	query := messageadmin.TimerQuery{Namespace: c.Namespace, Topic: in.Topic, From: in.Since, Until: in.Until, Max: maxTimers + 1}
+	if in.Cursor != "" {
+		start := &messageadmin.TimerPlace{}
+		if _, err := fmt.Sscanf(in.Cursor, timerCursor, &start.DeliverAt, &start.PhysicalOffset, &start.Broker); err != nil {
+			return nil, apierror.BadParameter("cursor", err)
+		}
+		query.Start = start
+	}
 	timers, err := messageadmin.Timers(ctx, c.Admin, c.Target, query)
 	if err = c.Partial(err); err != nil {
 		return nil, err
@@ -117,16 +131,19 @@ func ListTimers(ctx context.Context, c *api.Call, in *timerQuery) (*TimerList, e
 		api.LowestFirst("keys", func(t timerRow) string { return t.Keys }),
 		api.HighestFirst("stored", func(t timerRow) int64 { return t.Stored.UnixMilli() }),
 	)
-	if len(timers) <= maxTimers {
+	if in.Since.IsZero() && in.Until.IsZero() && (len(timers) > maxTimers || in.Cursor != "") {
+		list.Matching = cmp.Or(counts[in.Topic], list.Total)
+	} else if len(timers) <= maxTimers && in.Cursor == "" {
 		list.Matching = int64(len(timers))
+	}
+	if len(timers) <= maxTimers {
 		return list, nil
 	}
 	c.WarnCut(c.Say("The list has only the next %d messages.", maxTimers), in.Sort)
-	if next := timers[maxTimers].DeliverAt; next > timers[0].DeliverAt { // Otherwise the next page would be this one.
-		list.Later = time.UnixMilli(next)
-	}
-	if in.Since.IsZero() && in.Until.IsZero() {
-		list.Matching = cmp.Or(counts[in.Topic], list.Total)
+	next := timers[maxTimers].Place()
+	list.Cursor = fmt.Sprintf(timerCursor, next.DeliverAt, next.PhysicalOffset, next.Broker)
+	if next.DeliverAt > timers[0].DeliverAt { // Otherwise a page that begins at this time would be this one.
+		list.Later = time.UnixMilli(next.DeliverAt)
 	}
 	return list, nil
 }

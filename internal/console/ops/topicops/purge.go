@@ -50,7 +50,8 @@ func (in *purgeRequest) change() (*change.Purge, error) {
 		purge.Before = &in.Before
 	}
 	if in.All == (purge.Before != nil) {
-		return nil, apierror.Invalid("choose either all messages (all) or a time (before)")
+		return nil, apierror.About("before", apierror.Invalid("either enter a time here, or choose all messages"),
+			apierror.Invalid("choose either all messages (all) or a time (before)"))
 	}
 	return purge, nil
 }

@@ -120,6 +120,7 @@ type topicQuery struct {
 	api.TopicName
 	api.ChartQuery
 	Sort string `json:"sort" enum:"consumers.name|consumers.lag|queues.broker|queues.queue|queues.messages|queues.first|queues.end|queues.last" doc:"list and column by which it is sorted; default: all lists by name"`
+	Page int    `json:"page" doc:"number of the page of queueList to return, starting at 1; a page has 50 entries; default: all queues"`
 	api.Ordering
 }
 
@@ -152,6 +153,9 @@ type TopicPage struct {
 	Holds      []holdRow         `json:"holds,omitempty" doc:"groups whose unread messages of the topic retention keeps; absent if there are none"`
 	Growth     *growthRow        `json:"growth,omitempty" doc:"latest growth of an ordered topic; absent if its queues were never multiplied"`
 	RefusedAt  []string          `json:"refusedAt,omitempty" doc:"brokers that refuse sends to the topic, because its unread messages fill the disk"`
+
+	Page  int `json:"-"` // of QueueRows
+	Pages int `json:"-"`
 }
 
 type growthRow struct {
@@ -297,6 +301,11 @@ func ShowTopic(ctx context.Context, c *api.Call, in *topicQuery) (*TopicPage, er
 		c.Warnings = append(c.Warnings, err.Error())
 	}
 	in.sort(c, p)
+	if c.ForPage || in.Page > 0 {
+		var paging api.PageInfo
+		p.QueueRows, paging = api.PageOf(p.QueueRows, in.Page)
+		p.Page, p.Pages = paging.Page, paging.Pages
+	}
 	p.Charts = []display.Chart{c.NewChart("New messages", display.PerSecond, part, "", watch.SeriesTopic+in.Topic)}
 	return p, nil
 }
