@@ -220,7 +220,7 @@ func (r *Replay) describeGaps(p *change.Plan, queues []queue) {
 	}
 }
 
-func timeText(ms int64) string { return time.UnixMilli(ms).Format(time.RFC3339) }
+func timeText(ms int64) safety.Instant { return safety.Instant(time.UnixMilli(ms)) }
 
 // Execute implements change.Change. It announces the replay, and sends nothing yet.
 func (r *Replay) Execute(ctx context.Context, p *change.Plan) ([]admin.Broker, error) {

@@ -54,25 +54,15 @@ type Call struct {
 
 // NewCall selects the cluster and the time zone of a request.
 func (s *Services) NewCall(r *http.Request, u account.User) (*Call, error) {
-	x := &Call{Services: s, User: u, Session: SessionOf(r), Addr: ClientOf(r), Remote: remoteOf(r), Zone: time.UTC, Lang: LangOf(r), Snap: &watch.Snapshot{}}
+	x := &Call{Services: s, User: u, Session: SessionOf(r), Addr: ClientOf(r), Remote: remoteOf(r), Zone: zoneOf(r), Lang: LangOf(r), Snap: &watch.Snapshot{}}
 	x.ForPage = !strings.HasPrefix(r.URL.Path, Prefix)
-	cookie := func(name string) string {
-		if k, err := r.Cookie(name); err == nil {
-			text, _ := url.QueryUnescape(k.Value)
-			return text
-		}
-		return ""
-	}
-	if zone, err := time.LoadLocation(cookie("zone")); err == nil {
-		x.Zone = zone
-	}
 	snaps, fault := s.Watcher.Snapshots(r.Context())
 	if x.Fault = fault; admin.IsCode(fault, protocol.NoPermission) {
 		x.Warnings = append(x.Warnings, redact.Text(x.Say("the name servers %s refuse this console: %v", strings.Join(s.NameServers, ", "), fault)))
 	} else if fault != nil {
 		x.Warnings = append(x.Warnings, redact.Text(x.Say("the name servers %s do not respond: %v", strings.Join(s.NameServers, ", "), fault)))
 	}
-	wanted, chosen := r.URL.Query().Get("cluster"), cookie("cluster")
+	wanted, chosen := r.URL.Query().Get("cluster"), cookieOf(r, "cluster")
 	for i, snap := range snaps {
 		x.Clusters = append(x.Clusters, snap.Cluster)
 		if i == 0 && wanted == "" || snap.Cluster == wanted || wanted == "" && snap.Cluster == chosen {
@@ -82,8 +72,31 @@ func (s *Services) NewCall(r *http.Request, u account.User) (*Call, error) {
 	if wanted != "" && !slices.Contains(x.Clusters, wanted) {
 		return x, apierror.Missing("there is no cluster %s, only %s", wanted, strings.Join(x.Clusters, ", "))
 	}
-	x.selectNamespace(cookie("namespace"))
+	x.selectNamespace(cookieOf(r, "namespace"))
 	return x, nil
+}
+
+// cookieOf returns the value of a cookie that a script has set, or "".
+func cookieOf(r *http.Request, name string) string {
+	k, err := r.Cookie(name)
+	if err != nil {
+		return ""
+	}
+	text, _ := url.QueryUnescape(k.Value)
+	return text
+}
+
+// zoneOf returns the time zone of the browser, or UTC.
+func zoneOf(r *http.Request) *time.Location {
+	if zone, err := time.LoadLocation(cookieOf(r, "zone")); err == nil {
+		return zone
+	}
+	return time.UTC
+}
+
+// PrinterOf returns a printer for the language and the time zone of a request.
+func PrinterOf(r *http.Request) *display.Printer {
+	return &display.Printer{Lang: LangOf(r), Zone: zoneOf(r), Now: time.Now()}
 }
 
 // Note adds a detail to the audit log that the parameters of the request do not contain.
@@ -151,7 +164,7 @@ func (c *Call) Deleted(format, name string, shared bool) string {
 
 // Say translates a text for the user of a call.
 func (c *Call) Say(format string, args ...any) string {
-	return (&display.Printer{Lang: c.Lang}).T(format, args...)
+	return (&display.Printer{Lang: c.Lang, Zone: c.Zone}).T(format, args...)
 }
 
 // Node translates the name of a broker process.

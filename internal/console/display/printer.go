@@ -8,11 +8,14 @@ import (
 	"html/template"
 	"math"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/goddard-mq/goddard/internal/admin/safety"
 )
 
 // Printer formats values for a person.
@@ -29,6 +32,12 @@ func (p *Printer) T(text string, args ...any) string {
 	}
 	if len(args) == 0 {
 		return text
+	}
+	args = slices.Clone(args)
+	for i, arg := range args {
+		if at, ok := arg.(safety.Instant); ok && p.Zone != nil {
+			args[i] = at.In(p.Zone)
+		}
 	}
 	return fmt.Sprintf(text, args...)
 }

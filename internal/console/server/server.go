@@ -22,7 +22,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/console/account"
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/apierror"
-	"github.com/goddard-mq/goddard/internal/console/display"
 	"github.com/goddard-mq/goddard/internal/console/naming"
 	"github.com/goddard-mq/goddard/internal/console/ops"
 	"github.com/goddard-mq/goddard/internal/console/view"
@@ -311,7 +310,7 @@ func detailsOf(o *api.Operation, in any, notes map[string]any) json.RawMessage {
 }
 
 func writeError(w http.ResponseWriter, r *http.Request, err error) {
-	failure := apierror.FailureOf(&display.Printer{Lang: api.LangOf(r)}, err)
+	failure := apierror.FailureOf(api.PrinterOf(r), err)
 	var body any = failure
 	if planned, ok := errors.AsType[*api.PlanError](err); ok {
 		body = api.Unconfirmed{Failure: failure, Plan: planned.Plan}

@@ -126,7 +126,7 @@ func (p *Pages) Show(w http.ResponseWriter, r *http.Request, c *api.Call, page s
 
 // Refuse shows the search form of an operation's page with an error about its parameters.
 func (p *Pages) Refuse(w http.ResponseWriter, r *http.Request, c *api.Call, o *api.Operation, err error) {
-	failure := apierror.FailureOf(&display.Printer{Lang: api.LangOf(r)}, err)
+	failure := apierror.FailureOf(api.PrinterOf(r), err)
 	p.show(w, r, c, pageData{Page: o.Page, Data: reflect.New(o.Out).Interface(), Status: apierror.StatusOf(err), Refusal: &failure})
 }
 
@@ -169,7 +169,7 @@ func (p *Pages) show(w http.ResponseWriter, r *http.Request, c *api.Call, v page
 
 // Fail shows an error as a page.
 func (p *Pages) Fail(w http.ResponseWriter, r *http.Request, c *api.Call, err error) {
-	p.Show(w, r, c, "error", apierror.StatusOf(err), apierror.Failure{Error: apierror.Text(&display.Printer{Lang: api.LangOf(r)}, err)})
+	p.Show(w, r, c, "error", apierror.StatusOf(err), apierror.Failure{Error: apierror.Text(api.PrinterOf(r), err)})
 }
 
 type LoginPage struct {

@@ -6,6 +6,7 @@ package judge
 import (
 	"context"
 	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -25,5 +26,23 @@ func TestNextJudgeContinuesTheHistory(t *testing.T) {
 	own, next := j.Report(findings.Query{}).History, New(d).Report(findings.Query{}).History
 	if len(own) != 1 || len(next) != 1 || len(d.Metadata.Dump()) != 1 {
 		t.Errorf("the judge has %+v, and the next one %+v", own, next)
+	}
+}
+
+func TestEventSaysWhenItsFindingBegan(t *testing.T) {
+	t.Parallel()
+	var log strings.Builder
+	now := time.Now().Truncate(time.Second)
+	j := New(Deps{
+		Logger:   slog.New(slog.NewTextHandler(&log, nil)),
+		Now:      func() time.Time { return now },
+		Metadata: metadata.InMemory(),
+		IsJudge:  func() bool { return true },
+	})
+	j.Round(t.Context(), func(context.Context) *findings.Facts {
+		return &findings.Facts{Missing: []findings.MissingBroker{{Seen: now.Add(-time.Hour)}}}
+	})
+	if !strings.Contains(log.String(), "earlier=1h0m0s") {
+		t.Errorf("the judge has logged:\n%s", &log)
 	}
 }

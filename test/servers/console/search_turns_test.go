@@ -41,7 +41,7 @@ func TestSearchesWaitTheirTurn(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	if _, err := messageops.FindMessages(ctx, &api.Call{Services: r.console.Services}, &messageops.MessagesQuery{Topic: "orders"}); !errors.Is(err, context.DeadlineExceeded) {
+	if _, err := messageops.FindMessages(ctx, &api.Call{Services: r.console.Services}, &messageops.MessagePageQuery{Topic: "orders"}); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("a search without a turn: %v", err)
 	}
 	for range messageops.MaxSearches {

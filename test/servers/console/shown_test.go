@@ -156,6 +156,18 @@ func TestNewGroupLacksTheReplaysOfADeletedOne(t *testing.T) {
 	}
 }
 
+func TestRefusedReplayHasTheTimesOfTheBrowser(t *testing.T) {
+	t.Parallel()
+	r := startBehind(t)
+	body := strings.NewReader(`{"from": "2020-01-02 08:00:00", "until": "2020-01-01 09:30:00"}`)
+	req, _ := http.NewRequest("POST", r.server.URL+api.Prefix+"/groups/billing/replay", body)
+	req.SetBasicAuth("admin", r.console.FirstPassword())
+	req.AddCookie(&http.Cookie{Name: "zone", Value: url.QueryEscape("Asia/Kathmandu")})
+	if text := r.text(req); !strings.Contains(text, "2020-01-01T09:30:00+05:45") {
+		t.Errorf("the refusal: %s", text)
+	}
+}
+
 func TestQueuesOfATopicHavePages(t *testing.T) {
 	t.Parallel()
 	r := start(t)

@@ -76,7 +76,7 @@ func allInTopic(ctx context.Context, c *api.Call, in *MessagesQuery) (messageSou
 
 // allWithKey returns the matches of a query with a key, the newest first.
 func allWithKey(ctx context.Context, c *api.Call, in *MessagesQuery) (messageSource, error) {
-	page, err := FindMessages(ctx, c, &messagePageQuery{MessagesQuery: *in})
+	page, err := FindMessages(ctx, c, &MessagePageQuery{MessagesQuery: *in})
 	c.Reads.Kept = c.Reads.Turn
 	pages := func(ctx context.Context, yield func(*messageadmin.Stored, error) bool) {
 		for {

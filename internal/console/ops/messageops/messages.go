@@ -53,7 +53,8 @@ func (in MessagesQuery) before(t time.Time) *MessagesQuery {
 	return &in
 }
 
-type messagePageQuery struct {
+// MessagePageQuery selects a page of the results of a search.
+type MessagePageQuery struct {
 	MessagesQuery
 	Before time.Time `json:"before" doc:"field older of the previous response, to get the next page of the same search"`
 }
@@ -144,7 +145,7 @@ func IsText(b []byte) bool {
 // in the same millisecond as its last one: the rest of a batch.
 const ShownMessages = 50
 
-func FindMessages(ctx context.Context, c *api.Call, in *messagePageQuery) (*MessageList, error) {
+func FindMessages(ctx context.Context, c *api.Call, in *MessagePageQuery) (*MessageList, error) {
 	list := &MessageList{Query: in.MessagesQuery, Messages: []MessageRow{}}
 	if in.Key == "" && in.Topic == "" {
 		list.Vague = in.MessagesQuery != MessagesQuery{}
