@@ -125,11 +125,11 @@ func (j *Judge) judge(s *state, facts *findings.Facts) {
 		if c.Ended {
 			j.d.Logger.Info("finding ended", "finding", c.Kind, "subject", c.Subject, events.Finding.Attr())
 		} else {
-			attrs := []any{"finding", c.Kind, "subject", c.Subject, "cause", c.Cause, events.Finding.Attr()}
+			log := j.d.Logger
 			if earlier := now.Sub(c.Since).Round(time.Second); earlier > 0 { // A finding is a notice during its grace.
-				attrs = append(attrs, "earlier", earlier.String())
+				log = log.With("earlier", earlier.String())
 			}
-			j.d.Logger.Warn("finding began", attrs...)
+			log.Warn("finding began", "finding", c.Kind, "subject", c.Subject, "cause", c.Cause, events.Finding.Attr())
 		}
 	}
 }

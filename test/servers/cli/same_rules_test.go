@@ -11,6 +11,29 @@ import (
 	"testing"
 )
 
+func TestQuotaOfATopicRefusesHTTPSendsWith429(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t, "--auth")
+	password := g.password()
+	g.do("topic create orders -q 1")
+	g.do("quota set --topic orders --bytes 1") // One message uses up hours.
+	for _, want := range []int{http.StatusOK, http.StatusTooManyRequests} {
+		body := strings.NewReader(`{"body":"` + strings.Repeat("x", 1000) + `"}`)
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, g.says["console"]+"/api/v1/topics/orders/messages", body)
+		if err != nil {
+			t.Fatal(err)
+		}
+		req.SetBasicAuth("admin", password)
+		resp, err := http.DefaultClient.Do(req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _ = resp.Body.Close(); resp.StatusCode != want {
+			t.Errorf("%s, want %d", resp.Status, want)
+		}
+	}
+}
+
 func TestQuotaOfAUserAppliesOverHTTP(t *testing.T) {
 	t.Parallel()
 	g := startGuarded(t, "--auth")

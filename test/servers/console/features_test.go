@@ -46,7 +46,7 @@ func TestSkipAndResetInACompactedTopic(t *testing.T) {
 	if p := r.resetAsShown("beginning"); p.Again != 3 {
 		t.Errorf("a reset to the beginning shows %d repeats, want 3", p.Again)
 	}
-	r.awaitHandled(r.count(), 3)
+	r.wantUnread(3)
 }
 
 func TestResetOfABaseGroupNamesItsLane(t *testing.T) {

@@ -22,11 +22,11 @@ import (
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 )
 
-// linkTo returns the address of the link with a text on a page, or "".
+// linkTo returns the address of the link with a text on a page, or "". Links are relative to the root of the console.
 func linkTo(page, text string) string {
 	for _, link := range regexp.MustCompile(`<a [^>]*href="([^"]*)"[^>]*>(.*?)</a>`).FindAllStringSubmatch(page, -1) {
 		if strings.HasSuffix(link[2], text) {
-			return html.UnescapeString(link[1])
+			return "/" + strings.TrimLeft(html.UnescapeString(link[1]), "./")
 		}
 	}
 	return ""

@@ -219,18 +219,3 @@ func TestLockOutEndsSessionsForGood(t *testing.T) {
 	}
 	testrun.Eventually(t, "the session ends", func() bool { return !r.console.Sessions.Valid(cookie) })
 }
-
-func TestQuotaOfATopicRefusesASendWith429(t *testing.T) {
-	t.Parallel()
-	r := startWithTopic(t, options{})
-	r.must("PUT", "/quotas", map[string]any{"kind": "topic", "name": "orders", "bytes": 1}, nil)
-	var status int
-	var text string
-	testrun.Eventually(t, "a send is refused", func() bool {
-		status, text = r.call("POST", "/topics/orders/messages", map[string]any{"body": strings.Repeat("x", 1000)}, nil)
-		return status != http.StatusOK
-	})
-	if status != http.StatusTooManyRequests {
-		t.Errorf("%d %s", status, text)
-	}
-}

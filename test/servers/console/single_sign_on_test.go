@@ -87,7 +87,7 @@ func TestSignOnGivesNoRightsOfALocalUser(t *testing.T) {
 	}
 	var log accessops.AuditPage
 	r.must("GET", "/audit?user=oidc:admin", nil, &log)
-	if e := log.Entries; len(e) != 3 || e[0].Action != api.LogOut || e[0].Error != "" || e[2].Action != api.LogIn {
+	if e := log.Entries; len(e) != 4 || e[0].Action != api.LogOut || e[0].Error != "" || !e[2].Refused || e[3].Action != api.LogIn {
 		t.Errorf("audit log: %+v", e)
 	}
 }
