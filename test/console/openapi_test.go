@@ -121,7 +121,8 @@ func TestOpenAPI(t *testing.T) {
 	values := strings.NewReplacer("{topic}/lite", "chats/lite", "{topic}", "orders", "{place}", url.PathEscape(sent.Place), "{group}", "billing", "{broker}", "broker-a")
 	checked := 0
 	for path, item := range document.Paths.Map() {
-		if item.Get == nil || strings.HasSuffix(path, "/tail") || strings.HasSuffix(path, "/body") || strings.HasSuffix(path, "/export") {
+		isFile := strings.HasSuffix(path, "/body") || strings.HasSuffix(path, "/export") || strings.HasSuffix(path, "/download")
+		if item.Get == nil || strings.HasSuffix(path, "/tail") || isFile {
 			continue // not JSON
 		}
 		path = values.Replace(path)
