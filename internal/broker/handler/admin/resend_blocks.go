@@ -6,13 +6,13 @@
 package admin
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/broker/state/learnt"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -29,7 +29,7 @@ func (h *ResendHandler) blocksOf(topic string) map[string]*protocol.ResentBlock 
 	names, _ := h.Learnt.Get(blockKey(topic, ""))
 	for name := range strings.FieldsSeq(names) {
 		var b protocol.ResentBlock
-		if value, found := h.Learnt.Get(blockKey(topic, name)); found && json.Unmarshal([]byte(value), &b) == nil {
+		if value, found := h.Learnt.Get(blockKey(topic, name)); found && javajson.Unmarshal([]byte(value), &b) == nil {
 			blocks[name] = &b
 		}
 	}
@@ -68,11 +68,7 @@ func (h *ResendHandler) addToBlocksLocked(topic string, ranges []protocol.Resent
 	}
 	values := map[string]string{"": strings.Join(slices.Sorted(maps.Keys(blocks)), " ")}
 	for name, b := range changed {
-		value, err := json.Marshal(b)
-		if err != nil {
-			return err
-		}
-		values[name] = string(value)
+		values[name] = string(javajson.Marshal(b, javajson.Bare))
 	}
 	for name, value := range values {
 		h.Learnt.Set(blockKey(topic, name), value)
