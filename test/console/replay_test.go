@@ -50,6 +50,7 @@ func TestReplayAGroup(t *testing.T) {
 	b.set("rate", "1")
 	b.press("dialog[open] [type=submit]", "")
 	b.plans("Messages of topic orders that group billing consumes again: 8")
+	b.plans("The replay covers what was consumed from 20")
 	b.screenshot("group-replay", false)
 	b.save()
 	b.find("h1", "Replay")

@@ -84,6 +84,7 @@ type Plan struct {
 	Token             string     `json:"token" doc:"value of the parameter confirm that accepts this plan, and no higher count"`
 	NeedsConfirmation bool       `json:"needsConfirmation" doc:"true if the change loses something, or if that could not be checked"`
 	Sending           bool       `json:"sending,omitempty" doc:"true if traffic still raises some counts, see grows; the token then also accepts that growth"`
+	Scope             string     `json:"scope,omitempty" doc:"how the times in the request were understood, for people; present only for a replay"`
 	Lost              []PlanItem `json:"lost" doc:"what the change loses"`
 	Stays             []PlanItem `json:"stays" doc:"what the change leaves as it is"`
 	Effects           []PlanItem `json:"effects" doc:"what else the change does"`

@@ -109,6 +109,9 @@ func (s JobState) Part() float64 {
 // Running reports whether the job has not ended.
 func (s JobState) Running() bool { return s.Ended.IsZero() }
 
+// Silent reports whether the job's server has stopped reporting before the job ended.
+func (s JobState) Silent() bool { return s.Error == SilentJob }
+
 // Changing reports whether the page of the job should soon be refreshed.
 func (s JobState) Changing() bool {
 	return s.Running() || s.Outcome != nil && time.Since(s.Ended) < time.Minute && (s.Outcome.Waiting > 0 || s.Outcome.Count() < s.Sent)

@@ -148,7 +148,8 @@ const shownPlans = new WeakMap();
 // linesOf returns the sentences of a plan, each with its kind.
 function linesOf(plan) {
   const lines = kind => (plan?.[kind] ?? []).map(item => ({ kind, text: sentence(item.text) }));
-  return ["lost", "warnings", "effects", "stays"].flatMap(lines);
+  const scope = plan?.scope ? [{ kind: "scope", text: sentence(plan.scope) }] : [];
+  return [...scope, ...["lost", "warnings", "effects", "stays"].flatMap(lines)];
 }
 
 // sentence returns a text with a capital letter and a full stop.

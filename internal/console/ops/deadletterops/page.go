@@ -50,7 +50,7 @@ func (p *DeadLetterPage) Open() int64 { return p.Count - p.Resent }
 
 // Interrupted reports whether the newest job may have ended without storing all its progress.
 func (p *DeadLetterPage) Interrupted() bool {
-	return len(p.Jobs) > 0 && (p.Jobs[0].Running() || p.Jobs[0].Error == resend.SilentJob)
+	return len(p.Jobs) > 0 && (p.Jobs[0].Running() || p.Jobs[0].Silent())
 }
 
 // examined is the number of dead letters whose reasons a page counts, and the most that it lists.

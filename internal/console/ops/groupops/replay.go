@@ -5,6 +5,7 @@ package groupops
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"time"
 
@@ -53,6 +54,9 @@ func ReplayGroup(ctx context.Context, c *api.Call, in *replayInput) (*api.Done, 
 		return nil, err
 	}
 	plan, err := c.Approve(ctx, r, in.Confirming)
+	if asked, ok := errors.AsType[*api.PlanError](err); ok {
+		asked.Plan.Scope = c.Say("the replay covers what was consumed from %s until %s", safety.Instant(r.From), safety.Instant(r.Until))
+	}
 	if err != nil {
 		return nil, err
 	}
