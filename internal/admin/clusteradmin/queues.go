@@ -231,10 +231,18 @@ func offsetIn(resp *remoting.Command) (int64, error) {
 	return answer.Offset, err
 }
 
+// CheckQueuesLeft returns an error if no topic can shrink to a number of queues.
+func CheckQueuesLeft(topic string, queues int32) error {
+	if queues < 1 {
+		return admin.Invalid("topic %s: %d queues: at least one must remain; 'goddard topic delete' removes a topic", topic, queues)
+	}
+	return nil
+}
+
 // PlanShrink returns the brokers of the target at which a topic has more than the given number of queues.
 func PlanShrink(ctx context.Context, a *admin.Conn, t admin.Target, topic string, queues int32) ([]topicadmin.QueueChange, safety.Warnings, error) {
-	if queues < 1 {
-		return nil, nil, admin.Invalid("topic %s: %d queues: at least one must remain; 'goddard topic delete' removes a topic", topic, queues)
+	if err := CheckQueuesLeft(topic, queues); err != nil {
+		return nil, nil, err
 	}
 	if err := a.NeedAllQueues(ctx, t, topic); err != nil {
 		return nil, nil, err

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/config"
@@ -41,20 +42,36 @@ func (all Warnings) Consent() (c protocol.Consent) {
 // Costs is what the masters of a target have answered about a change, see protocol.PreviewChange. Java brokers and release
 // 1.2 do not answer, and nor does any broker without the right to read its settings. Guarded and Typed are true only if
 // all masters have answered so.
-type Costs struct{ protocol.Assessment }
+type Costs struct {
+	protocol.Assessment
+	silent []string // has the broker groups that may lose more, because they could not be asked
+}
 
 // Assess asks the masters of a target what a change would cost. It reports no error, because the brokers check the change
 // again when they get it.
 func Assess(ctx context.Context, a *admin.Conn, t admin.Target, change *protocol.ProposedChange) *Costs {
 	masters, _ := a.Masters(ctx, t)
+	c := &Costs{silent: a.Absent(t)}
+	for _, b := range masters {
+		if b.Addr == "" {
+			c.silent = append(c.silent, b.Name)
+		}
+	}
 	masters = slices.DeleteFunc(masters, func(b admin.Broker) bool { return b.Addr == "" })
 	open := *change
 	open.Settings = withoutSecrets(change.Settings)
 	body := javajson.Marshal(&open, javajson.Standard)
+	var mu sync.Mutex
 	answers, _ := admin.Each("assess the change", masters, func(b admin.Broker) (*protocol.Assessment, error) {
-		return assessAt(ctx, a, b, body)
+		answer, err := assessAt(ctx, a, b, body)
+		if IsFailure(err) {
+			mu.Lock()
+			defer mu.Unlock()
+			c.silent = append(c.silent, b.Name)
+		}
+		return answer, err
 	})
-	c := new(Costs)
+	slices.Sort(c.silent)
 	c.Guarded = len(answers) > 0
 	c.Typed = len(answers) > 0
 	for _, one := range answers {
@@ -135,6 +152,9 @@ func (c *Costs) losses() (all Warnings) {
 	if tooLow := c.TooLow(); len(tooLow) > 0 && !c.Loses() {
 		all = append(all, Warning{kind, Say("a limit of %s is below the safe minimum of %s, and will remove unread messages",
 			tooLow[0].To, tooLow[0].Floor)})
+	}
+	if c.Needs != 0 && len(c.silent) > 0 {
+		all = append(all, Warning{Unchecked, Say("the losses at %s cannot be counted now", admin.FirstOf(c.silent))})
 	}
 	return all
 }

@@ -84,6 +84,9 @@ func newTopicExpand() *cobra.Command {
 			if _, err := protocol.ParseSettle(settle.String()); err != nil {
 				return command.Usagef("--settle: %v", err)
 			}
+			if err := clusteradmin.CheckQueueCount(f.queues); err != nil {
+				return err
+			}
 			a, done, err := f.Open()
 			if err != nil {
 				return err

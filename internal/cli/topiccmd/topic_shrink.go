@@ -32,6 +32,9 @@ func newTopicShrink() *cobra.Command {
 			"So does the loss of tiered messages, and of those within the topic's own retention time.",
 		Example: "  goddard topic shrink orders --queues 4",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := clusteradmin.CheckQueuesLeft(args[0], f.queues); err != nil {
+				return err
+			}
 			a, done, err := f.Open()
 			if err != nil {
 				return err

@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 
 	"github.com/goddard-mq/goddard/internal/console/apierror"
 	"github.com/goddard-mq/goddard/internal/console/shared"
@@ -36,20 +37,21 @@ func (j *Jobs) Continuable(group string, r ReplayState) (id string, err error) {
 }
 
 // Continue notes that the caller sends the rest of a job. It succeeds once for each job. The group must be reserved.
+// While the metadata cannot be changed, only the server of the job can continue it.
 func (j *Jobs) Continue(ctx context.Context, id string) error {
 	err := j.store.Continue(ctx, id)
 	if errors.Is(err, shared.ErrContinued) {
 		return continuedBefore(id)
 	}
-	if err != nil {
-		return err
-	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	for _, x := range j.list {
-		if x.ID == id {
-			x.Continued = true // The job may not be stored, or may lose its entry.
-		}
+	i := slices.IndexFunc(j.list, func(x *job) bool { return x.ID == id })
+	switch {
+	case i < 0:
+		return err
+	case j.list[i].Continued:
+		return continuedBefore(id)
 	}
+	j.list[i].Continued = true // The other servers get this with the next report, if the store has failed.
 	return nil
 }
