@@ -56,17 +56,17 @@ func newUserConfine() *cobra.Command {
 	return cmd
 }
 
-// confinementGuard asks on a terminal before a change ends the confinement of a user. A script is only warned, unless
-// it sets --keep-confined, because released scripts may end a confinement on purpose.
+// confinementGuard asks on a terminal before a change ends the confinement of a user. A script needs --yes for that.
 type confinementGuard struct {
 	confirm command.Confirmation
 	keep    bool
 }
 
 func (g *confinementGuard) addTo(cmd *cobra.Command) {
-	g.confirm.AddTo(cmd)
+	cmd.Flags().BoolVarP(&g.confirm.Yes, "yes", "y", false,
+		"do not ask for confirmation; without a terminal, this is needed to end a user's confinement to a namespace")
 	cmd.Flags().BoolVar(&g.keep, "keep-confined", false,
-		"fail if the change would end a user's confinement to a namespace (default: ask on a terminal)")
+		"fail if the change would end a user's confinement to a namespace (default: ask on a terminal, and fail without one)")
 }
 
 // send makes a change. The server decides whether the change ends a confinement.
@@ -80,7 +80,7 @@ func (g *confinementGuard) send(
 	}
 	question := "User " + request.Name + " is confined to a namespace, and would get rights outside of it. " +
 		"End the confinement?"
-	if declined := g.confirm.Confirm(cmd, change.Known{Asks: change.AskPerson}, question); declined != nil {
+	if declined := g.confirm.Confirm(cmd, change.Known{Asks: change.AskAlways}, question); declined != nil {
 		return out, errors.Join(err, declined)
 	}
 	request.KeepConfined = false

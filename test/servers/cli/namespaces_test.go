@@ -76,7 +76,8 @@ func TestUserConfinedToANamespace(t *testing.T) {
 	if text := g.do("acl grant team --consume more --group other --namespace test"); strings.Contains(text, "not confined") {
 		t.Errorf("a right within the namespace: %s", text)
 	}
-	g.expect(g.admin, "acl grant team --consume orders", true, "not confined")
+	g.expect(g.admin, "acl grant team --consume orders", false, "with --yes")
+	g.expect(g.admin, "acl grant team --consume orders --yes", true, "not confined")
 }
 
 func TestAdviceFitsTheRefusal(t *testing.T) {
