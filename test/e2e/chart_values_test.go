@@ -126,6 +126,9 @@ func TestChartPassesOnTheUsualValues(t *testing.T) {
 		{ingress + tls, "appProtocol: https"},
 		{monitor, "port: http path: /metrics interval: 60s"},
 		{"serviceMonitor: {enabled: true, loginSecretName: l}" + auth, `basicAuth: username: {name: "l", key: username} password:`},
+		{"serviceMonitor: {enabled: true, loginSecretName: l}" + auth, "scheme: https tlsConfig: {insecureSkipVerify: true}"},
+		{"serviceMonitor: {enabled: true, loginSecretName: l}\ntls: {secretName: s, mode: permissive}" + auth, "scheme: https tlsConfig: serverName:"},
+		{ingress + auth, `GODDARD_TLS_SERVER_ALLOW_PLAIN_LOGINS value: "true"`},
 		{monitor + auth + "\npublicMetrics: true", `GODDARD_PUBLIC_METRICS value: "true"`},
 		{monitor + tls, `scheme: https tlsConfig: serverName: mq.test.svc ca: {secret: {name: "s"`},
 	} {

@@ -152,7 +152,7 @@ serviceMonitor:
   scrapeTimeout: ""
   relabelings: []
   metricRelabelings: []
-  tlsConfig: {} # default: verify the servers with ca.crt of tls.secretName
+  tlsConfig: {} # default: verify the servers with ca.crt of tls.secretName. Without that Secret, a login is only encrypted
 
 # An Ingress for the web console. It also leads to /metrics.
 ingress:
@@ -160,7 +160,7 @@ ingress:
   className: ""
   annotations: {}
   hosts: [] # such as [{host: mq.example.com}]. Each may have paths. Default: [{path: /, pathType: Prefix}]
-  tls: [] # as in the specification of an Ingress
+  tls: [] # as in the specification of an Ingress. Without it, the servers accept passwords in plain text
 
 podAnnotations: {}
 podLabels: {}

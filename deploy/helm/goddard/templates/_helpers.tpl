@@ -51,6 +51,26 @@ app.kubernetes.io/instance: {{ include "goddard.fullname" . }}
 {{- if and .Values.tls.secretName (eq .Values.tls.mode "enforcing") }}true{{ end }}
 {{- end }}
 
+{{/* Not empty if the servers require a certificate of each client with TLS, but also accept clients without TLS. */}}
+{{- define "goddard.tlsNeedsCertificate" -}}
+{{- if and (eq .Values.tls.clientAuth "require") (not (include "goddard.enforcesTLS" .)) }}true{{ end }}
+{{- end }}
+
+{{/* Not empty if the ServiceMonitor has a login, and the servers accept it with TLS. */}}
+{{- define "goddard.scrapesWithTLS" -}}
+{{- $mode := ternary .Values.tls.mode (get (.Values.config | default dict) "tls.server.mode") (not (empty .Values.tls.secretName)) }}
+{{- if and (.Values.serviceMonitor).loginSecretName (ne (toString $mode) "disabled") (not (include "goddard.tlsNeedsCertificate" .)) }}true{{ end }}
+{{- end }}
+
+{{/* Not empty if the values choose an Ingress or a ServiceMonitor whose logins arrive without TLS. */}}
+{{- define "goddard.hasPlainLogins" -}}
+{{- $ingress := .Values.ingress | default dict }}
+{{- $monitor := .Values.serviceMonitor | default dict }}
+{{- $plainIngress := and (eq (toString $ingress.enabled) "true") (not $ingress.tls) }}
+{{- $plainMonitor := and (eq (toString $monitor.enabled) "true") $monitor.loginSecretName (not $monitor.tlsConfig) (include "goddard.tlsNeedsCertificate" .) }}
+{{- if and (or $plainIngress $plainMonitor) (not (include "goddard.enforcesTLS" .)) }}true{{ end }}
+{{- end }}
+
 {{/* The name servers, separated by the argument "by". */}}
 {{- define "goddard.servers" -}}
 {{- $servers := list -}}
@@ -66,6 +86,9 @@ app.kubernetes.io/instance: {{ include "goddard.fullname" . }}
 {{- if .secretName }}
 GODDARD_CLUSTER_KEY_FILE: /etc/goddard-key/{{ .secretKey }}
 GODDARD_CLUSTER_KEY_OPTIONAL: {{ .optional }}
+{{- if and (include "goddard.hasPlainLogins" $) (not (hasKey ($.Values.config | default dict) "tls.server.allowPlainLogins")) }}
+GODDARD_TLS_SERVER_ALLOW_PLAIN_LOGINS: true
+{{- end }}
 {{- end }}
 {{- end }}
 {{- with .Values.tls }}

@@ -38,7 +38,11 @@ spec:
       {{- if $monitor.tlsConfig }}
       scheme: https
       tlsConfig: {{- toYaml $monitor.tlsConfig | nindent 8 }}
-      {{- else if include "goddard.enforcesTLS" . }}
+      {{- else if and (include "goddard.scrapesWithTLS" .) (not .Values.tls.secretName) }}
+      # The login needs TLS. The cluster's CA is in no Secret, so only serviceMonitor.tlsConfig can verify the servers.
+      scheme: https
+      tlsConfig: {insecureSkipVerify: true}
+      {{- else if or (include "goddard.enforcesTLS" .) (include "goddard.scrapesWithTLS" .) }}
       {{- if eq .Values.tls.clientAuth "require" }}
       {{- fail "with tls.clientAuth=require, Prometheus needs a certificate: set serviceMonitor.tlsConfig" }}
       {{- end }}
