@@ -17,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/transport/confidential"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -126,13 +127,16 @@ func newSession(cfg clusterConfig, r roles) (*session, error) {
 // dialer returns the function with which the application wants connections to be opened, or nil if it has not set the
 // option Dialer. If the option TLS is set too, the returned function also performs the TLS handshake.
 func (c *clusterConfig) dialer() func(ctx context.Context, addr string) (net.Conn, error) {
-	if c.dial == nil || c.tls == nil {
-		return c.dial
+	if c.dial == nil {
+		return nil
 	}
 	return func(ctx context.Context, addr string) (net.Conn, error) {
 		plain, err := c.dial(ctx, addr)
 		if err != nil {
 			return nil, err
+		}
+		if c.tls == nil {
+			return confidential.Protect(ctx, plain)
 		}
 		own := c.tls.Clone()
 		if own.ServerName == "" {

@@ -36,7 +36,10 @@ type Config struct {
 	Patience time.Duration
 	Logger   *slog.Logger // nil: discards
 	TLS      *tls.Config  // nil: plain
-	Dial     func(ctx context.Context, addr string) (net.Conn, error)
+	// Dial connects to a server; nil: TCP. For a request that carries secrets, its context has confidential.Require.
+	Dial func(ctx context.Context, addr string) (net.Conn, error)
+	// PlainSecrets sends the requests that carry secrets like all others, for servers that accept no TLS.
+	PlainSecrets bool
 	// Credentials sign all requests. The zero value sends no signatures.
 	Credentials signing.Credentials
 	// CurrentCredentials, if set, replaces Credentials. It is called for each request.
@@ -68,6 +71,7 @@ type Conn struct {
 type signedConns struct {
 	*tunnel.Client
 	credentials func() signing.Credentials
+	secret      *remoting.Client // sends the requests that carry secrets; nil: Client does
 }
 
 // Call sends a request to a server and waits for the response. Brokers of RocketMQ 4 leave a field of key queries out of the signature,
@@ -75,6 +79,9 @@ type signedConns struct {
 func (c signedConns) Call(ctx context.Context, addr string, req *remoting.Command) (*remoting.Command, error) {
 	req = withConsent(ctx, attributed(ctx, req))
 	keys := c.credentials()
+	if c.secret != nil && carriesSecrets(ctx, req) {
+		return c.secret.Call(ctx, addr, keys.Sign(req))
+	}
 	resp, err := c.Client.Call(ctx, addr, keys.Sign(req))
 	if err == nil && req.Code == protocol.QueryMessage && protocol.ErrBadSignatureV4.In(resp.Remark) {
 		return c.Client.Call(ctx, addr, keys.SignExcept(req, protocol.UniqueKeyQuery))
@@ -99,7 +106,11 @@ func New(cfg Config) (*Conn, error) {
 	if cfg.CurrentCredentials == nil {
 		cfg.CurrentCredentials = func() signing.Credentials { return cfg.Credentials }
 	}
-	a.conns = signedConns{tunnel.NewClient(cfg.Dial, wire, func(addr string) bool { return a.servers.Has(addr) }), cfg.CurrentCredentials}
+	a.conns.Client = tunnel.NewClient(cfg.Dial, wire, func(addr string) bool { return a.servers.Has(addr) })
+	a.conns.credentials = cfg.CurrentCredentials
+	if cfg.TLS == nil && !cfg.PlainSecrets {
+		a.conns.secret = newSecretClient(a.conns.Client, wire)
+	}
 	if a.timeout <= 0 {
 		a.timeout = defaultTimeout
 	}
@@ -119,7 +130,13 @@ func New(cfg Config) (*Conn, error) {
 func (a *Conn) SetNameServers(addrs []string) { a.servers.SetAddresses(addrs) }
 
 // Close closes the connections. Calls that wait for a response fail.
-func (a *Conn) Close() error { return a.conns.Close() }
+func (a *Conn) Close() error {
+	var err error
+	if a.conns.secret != nil {
+		err = a.conns.secret.Close()
+	}
+	return errors.Join(err, a.conns.Close())
+}
 
 // Ask sends a request to one server. Any response but SUCCESS is a *protocol.Error.
 func (a *Conn) Ask(ctx context.Context, addr string, req *remoting.Command) (*remoting.Command, error) {

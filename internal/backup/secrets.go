@@ -12,6 +12,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"os"
 
 	"github.com/goddard-mq/goddard/internal/text/textfile"
 )
@@ -36,6 +37,15 @@ func ReadKey(path string) (*Key, error) {
 			path, len(text), minKey)
 	}
 	return &Key{text}, nil
+}
+
+// DefaultKey returns the key that encrypts the secret keys without a backup key: the cluster key in a file, which
+// already gives access to them. It returns nil if the path is "", or names a pipe, which can be read only once.
+func DefaultKey(clusterKeyFile string) (*Key, error) {
+	if info, err := os.Stat(clusterKeyFile); clusterKeyFile == "" || (err == nil && !info.Mode().IsRegular()) {
+		return nil, nil
+	}
+	return ReadKey(clusterKeyFile)
 }
 
 // A sealed text is encrypted with AES-256-GCM, with a key that HKDF-SHA-256 derives from the Key and the salt:
@@ -65,11 +75,13 @@ func (k *Key) seal(text []byte) ([]byte, error) {
 	return c.Seal(salt, nil, text, nil), nil
 }
 
-var errWrongKey = errors.New("the secret keys of this backup were encrypted with another key: name the key file with which the backup was created")
+// ErrWrongKey is returned if a key does not decrypt the secret keys of a backup.
+var ErrWrongKey = errors.New("the secret keys of this backup were encrypted with another key: " +
+	"name the backup key with which it was created, or else the cluster key of that time")
 
 func (k *Key) open(sealed []byte) ([]byte, error) {
 	if len(sealed) < saltBytes {
-		return nil, errWrongKey
+		return nil, ErrWrongKey
 	}
 	c, err := k.cipher(sealed[:saltBytes])
 	if err != nil {
@@ -77,7 +89,7 @@ func (k *Key) open(sealed []byte) ([]byte, error) {
 	}
 	text, err := c.Open(nil, nil, sealed[saltBytes:], nil)
 	if err != nil {
-		return nil, errWrongKey
+		return nil, ErrWrongKey
 	}
 	return text, nil
 }

@@ -64,6 +64,8 @@ type Config struct {
 	Memory *budget.Budget
 	// UsersFixed, if set, returns why Users must not be changed now, or nil.
 	UsersFixed func() error
+	// AccessBegins is true if the server has access control, and its last start has enforced none.
+	AccessBegins bool
 	// Notices say which protection the server lacks. They are shown with the problems of the cluster.
 	Notices []string
 	// Interval is the time between two requests for rates and lag. 0 means 10 s.
@@ -139,6 +141,8 @@ func New(cfg Config) (_ *Console, err error) {
 		Fixed:  cfg.UsersFixed,
 		Logger: cfg.Logger,
 		Rounds: cfg.PasswordRounds,
+
+		AccessBegins: cfg.AccessBegins,
 	}); err != nil {
 		return nil, err
 	}
@@ -194,7 +198,7 @@ func (c *Console) OnlyAdmins(next http.Handler) http.Handler { return c.server.O
 // because it is written every minute.
 func (c *Console) Scrub() statefile.Finding { return c.Users.Scrub() }
 
-// FirstPassword returns the generated password of the user admin if New has created the first user, otherwise "".
+// FirstPassword returns the generated password of the user admin if New has generated one, otherwise "".
 func (c *Console) FirstPassword() string { return c.password }
 
 // SetNameServers replaces the name servers of Config, after servers have joined the cluster, left it or moved.

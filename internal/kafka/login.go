@@ -5,6 +5,7 @@ package kafka
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"strings"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/kafka/backend"
+	"github.com/goddard-mq/goddard/internal/transport/admission"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -48,6 +50,13 @@ const mechanism = "PLAIN"
 // saslHandshake accepts the mechanism PLAIN. After version 0, the client sends its keys outside of a request.
 func (c *conn) saslHandshake(_ context.Context, _ *backend.Call, req *kmsg.SASLHandshakeRequest, resp *kmsg.SASLHandshakeResponse) {
 	resp.SupportedMechanisms = []string{mechanism}
+	if err := c.checkEncryption(); err != nil { // The client has not sent its keys yet.
+		// The response has no field for a reason, but clients print the mechanisms.
+		resp.SupportedMechanisms = []string{mechanism + " with security.protocol=SASL_SSL"}
+		resp.ErrorCode = kerr.UnsupportedSaslMechanism.Code
+		c.fault = refusal{err}
+		return
+	}
 	switch {
 	case req.Mechanism != mechanism:
 		resp.ErrorCode = kerr.UnsupportedSaslMechanism.Code
@@ -55,6 +64,14 @@ func (c *conn) saslHandshake(_ context.Context, _ *backend.Call, req *kmsg.SASLH
 	case req.Version == 0:
 		c.awaitsKeys = true
 	}
+}
+
+// checkEncryption returns an error if the client may send its keys only with TLS, and uses none.
+func (c *conn) checkEncryption() error {
+	if _, encrypted := c.stream.(*tls.Conn); encrypted {
+		return nil
+	}
+	return c.server.cfg.Logins.Check(c.addr.Addr(), admission.AddrPortOf(c.socket.LocalAddr()).Addr())
 }
 
 // serveKeys serves the frame that follows version 0 of the handshake. The response is an empty frame, or a closed connection.
@@ -82,6 +99,9 @@ func (c *conn) saslAuthenticate(_ context.Context, call *backend.Call, req *kmsg
 
 // logIn checks a message of SASL PLAIN, which has three fields: whom to act as, the user, and the password.
 func (c *conn) logIn(call *backend.Call, plain string) error {
+	if err := c.checkEncryption(); err != nil { // A client can leave out the handshake.
+		return err
+	}
 	fields := strings.SplitN(plain, "\x00", 4)
 	switch {
 	case len(fields) != 3 || fields[0] != "" && fields[0] != fields[1]:

@@ -112,6 +112,9 @@ func (s *source[A]) drop() {
 
 // errorAt returns why the queue with an index was not read, or nil.
 func (s *source[A]) errorAt(c *backend.Cluster, i int) error {
+	if protocol.HasCode(s.err, protocol.NoPermission) { // After the usual code, clients would try again in silence.
+		return backend.Refuse(kerr.TopicAuthorizationFailed, "the master of %s refuses this server: %v", s.group, s.err)
+	}
 	if s.err != nil {
 		return s.err
 	}

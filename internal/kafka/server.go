@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/access/plainlogin"
 	"github.com/goddard-mq/goddard/internal/access/quota"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/budget"
@@ -40,6 +41,7 @@ type Config struct {
 	Guard   *auth.Guard // nil if access control is off
 	Quotas  *quota.Limiter
 	TLS     *tlsconfig.Endpoint
+	Logins  *plainlogin.Policy // decides about SASL PLAIN without TLS
 	Memory  *budget.Budget
 	Metrics prometheus.Registerer
 	Logger  *slog.Logger

@@ -36,6 +36,8 @@ type AccessConfig struct {
 	FirstKeyFile string
 	// GeneratedKeyFile, if set, is the file in the data directory to which a key for FirstKey is written.
 	GeneratedKeyFile string
+	// Begins is true if the last start with this data has enforced no access control.
+	Begins bool
 }
 
 // plainInterval is the time between two reads of the files of ACL 1.
@@ -58,6 +60,9 @@ func (n *node) openAccess() error {
 		n.registry.MustRegister(guard)
 		n.background("access control", guard.Run)
 		n.closeReplication()
+		if n.cfg.learnsUsers() {
+			n.brokerUsers = auth.NewBrokerUsers(cfg)
+		}
 	}
 	n.users = auth.NewDirectory(auth.DirectoryConfig{Store: n.metadata, Guard: guard, Logger: n.log, OnChange: n.auditUser, AllowLocalAdmin: n.cfg.AllowLocalAdmin})
 	n.background("users", n.users.Run)
@@ -117,17 +122,31 @@ func ReadPlain(files auth.PlainFiles) (auth.Plain, error) {
 // gate returns the gate of the roles, without the cluster key. A process without a broker may not know the users of the brokers.
 func (n *node) gate() router.Gate {
 	return router.Gate{
-		Guard: n.users.Guard(), CertUser: n.tls.User, Decorate: n.decorate, OpenQueries: n.cfg.Broker == nil,
+		Guard: n.users.Guard(), CertUser: n.tls.User, Decorate: n.decorate, OpenQueries: n.cfg.Broker == nil, BrokerUsers: n.brokerUsers,
 		AllowLocalAdmin: n.cfg.AllowLocalAdmin, OnRefusal: n.auditRefusal,
 	}
 }
 
-// dialAsServer connects the console or the gRPC endpoint to a server. With access control, they check their own callers, and need the rights
-// of a server.
+// dialAsServer connects a part of this process to a server, with the cluster key if there is one. Requests that need the
+// key need it whether access control is on or off.
 func (n *node) dialAsServer(ctx context.Context, addr string) (net.Conn, error) {
-	if n.cfg.Access != nil && n.key.Shared() {
+	if n.key.Shared() {
 		return n.key.Dial(ctx, addr)
 	}
+	return n.dialWithoutKey(ctx, addr)
+}
+
+// dialForGRPC connects the gRPC endpoint to a server. It sends only requests that any client may send. So without
+// access control, it needs no key, and saves the cost of its encryption.
+func (n *node) dialForGRPC(ctx context.Context, addr string) (net.Conn, error) {
+	if n.cfg.Access == nil {
+		return n.dialWithoutKey(ctx, addr)
+	}
+	return n.dialAsServer(ctx, addr)
+}
+
+// dialWithoutKey connects as a client does, and checks that the address leads to the expected server.
+func (n *node) dialWithoutKey(ctx context.Context, addr string) (net.Conn, error) {
 	conn, err := n.dialAsClient(ctx, addr)
 	if err == nil {
 		err = n.self.checker.Check(ctx, conn, addr)
@@ -187,6 +206,9 @@ func (n *node) startAccess() {
 	c := n.cfg.Access
 	if c == nil {
 		return
+	}
+	if n.brokerUsers != nil {
+		n.background("users of the brokers", n.learnUsers)
 	}
 	if n.cfg.copiesUsers() {
 		n.background("copy of the users", n.copyUsers)

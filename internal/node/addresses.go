@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"net"
 
-	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -36,14 +35,14 @@ type Addresses struct {
 	NameServers []string // the name servers at which the broker registers
 	TLS         string   // describes whether the ports accept or require TLS
 	Listeners   []protocol.ListenerInfo
-	HTTPS       bool // the HTTP port requires TLS
+	HTTPS       bool // browsers on other machines need TLS
 	// ConsolePassword is the password of the console user "admin". It is set only if the password was generated at this
 	// start.
 	ConsolePassword string
 }
 
 func (n *node) addresses() Addresses {
-	a := Addresses{GRPC: n.grpcAddress(), TLS: n.tls.String(), HTTPS: n.tls.Mode() == tlsconfig.Enforcing}
+	a := Addresses{GRPC: n.grpcAddress(), TLS: n.tls.String(), HTTPS: n.browsersNeedTLS()}
 	if c := n.cfg.NameServer; c != nil {
 		a.NameServer = hostPort(c.Listen.Bind, c.Listen.Port)
 	}

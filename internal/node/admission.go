@@ -40,13 +40,9 @@ func (n *node) watchContact(c *controller.Controller) {
 	if c == nil {
 		return
 	}
-	dial := n.dialAsServer
-	if n.key.Shared() {
-		dial = n.key.Dial
-	}
 	wire := n.signedWire()
 	wire.Logger = slog.New(slog.DiscardHandler)
-	client := remoting.NewClient(nil, dial, wire)
+	client := remoting.NewClient(nil, n.dialAsServer, wire)
 	n.background("contact with the masters", func(ctx context.Context) error {
 		n.masters.Run(ctx, c.Masters, client)
 		return client.Close()

@@ -31,7 +31,15 @@ func (c *Config) newScheduler(log *slog.Logger, now func() time.Time) (*schedule
 	}
 	to.Now = now
 	to.OnStall(func(text string) { log.Warn("a request of a scheduled backup has stalled", "err", text) })
-	return schedule.New(schedule.Config{Cluster: c.Broker.Identity.Cluster, Archive: to, Interval: b.Interval, Keep: b.Keep, KeyFile: b.KeyFile, Logger: log})
+	return schedule.New(schedule.Config{
+		Cluster:        c.Broker.Identity.Cluster,
+		Archive:        to,
+		Interval:       b.Interval,
+		Keep:           b.Keep,
+		KeyFile:        b.KeyFile,
+		ClusterKeyFile: c.ClusterKey.File,
+		Logger:         log,
+	})
 }
 
 // openBackups checks the settings of scheduled backups, before any port is served.

@@ -13,6 +13,7 @@ import (
 	"os"
 	"slices"
 
+	"github.com/goddard-mq/goddard/internal/access/plainlogin"
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/cluster/ca"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
@@ -25,7 +26,7 @@ import (
 // openCA lets the ports use the CA in this server's copy of the metadata. It is called before any port is served.
 func (n *node) openCA() {
 	fixed := n.cfg.configuredHosts()
-	n.ca = ca.New(ca.Deps{Metadata: n.metadata, Now: n.now, Logger: n.log, Hosts: func() []string {
+	n.ca = ca.New(ca.Deps{Metadata: n.metadata, Now: n.now, Logger: n.log, Format: n.clusterFormat, Hosts: func() []string {
 		hosts := slices.Concat(fixed, n.advertised())
 		if c := n.self.controller.Load(); c != nil {
 			addr, _ := c.OwnAddr()
@@ -34,12 +35,21 @@ func (n *node) openCA() {
 		return hosts
 	}})
 	n.tls.SetIssuer(n.ca)
+	n.plainLogins = plainlogin.New(n.tls, n.ca, n.log)
 	if n.cfg.requiresKey() && (n.cfg.Cluster != nil || n.canGrow()) {
 		n.background("CA", func(ctx context.Context) error {
 			n.ca.Run(ctx, n.mayCreateCA)
 			return nil
 		})
 	}
+}
+
+// clusterFormat returns the data format up to which the upgrade of the cluster is finished, or 0 without a cluster.
+func (n *node) clusterFormat() int {
+	if c := n.self.controller.Load(); c != nil {
+		return c.Info().Format
+	}
+	return 0
 }
 
 // requiresKey reports whether only servers with the cluster key can join, and so get the private key of the CA.

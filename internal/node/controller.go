@@ -78,6 +78,13 @@ func (n *node) newController() (*controller.Controller, error) {
 		}
 		cfg.Brought = n.cfg.broughtStores()
 		cfg.FirstEntries = n.cfg.firstEntries()
+		if n.cfg.requiresKey() {
+			authority, err := n.ca.FirstEntries()
+			if err != nil {
+				return nil, fmt.Errorf("create the cluster's CA: %w", err)
+			}
+			cfg.FirstEntries = append(cfg.FirstEntries, authority...)
+		}
 		cfg.Replicas, cfg.PlacedGroups, cfg.Report = c.Replicas, c.Groups, n.serverReport(protocol.AnyGroup)
 		cfg.NoReplicasChosen = c.NoReplicasChosen && !c.Named
 		if c.Named {

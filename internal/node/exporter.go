@@ -25,7 +25,7 @@ func (n *node) startExporter(ctx context.Context) {
 	n.log.Info("serving metrics", "addr", l.Addr().String())
 	handler := n.metricsHandler()
 	server := newHTTP(n.health, handler, profileAccess{}, n.log)
-	server.Handler = logPanics(handler, n.log)
+	server.Handler = logPanics(n.plainLogins.Protect(webSite{cfg: &n.cfg, onlyMetrics: true}, handler), n.log)
 	n.serveHTTP("exporter of metrics", server, l)
 }
 

@@ -40,6 +40,9 @@ func (n *node) reportFindings(q findings.Query) findings.Report {
 	r.CertificateEnd = n.tls.FirstExpiry()
 	r.AuthorityEnd = n.tls.AuthorityEnd()
 	r.Unnamed = n.tls.Unnamed(n.advertised())
+	if n.cfg.takesRemoteLogins() {
+		r.PlainLogins, r.PlainClient = n.plainLogins.Undecided()
+	}
 	if n.isOpen() {
 		r.Open, r.OpenByChoice = true, n.cfg.AccessDeclined
 	}

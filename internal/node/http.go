@@ -97,6 +97,6 @@ func (n *node) startHTTP() {
 	if n.cfg.Console != nil {
 		server.Handler = n.withConsole(server.Handler)
 	}
-	server.Handler = logPanics(server.Handler, n.log)
+	server.Handler = logPanics(n.plainLogins.Protect(webSite{cfg: &n.cfg}, server.Handler), n.log)
 	n.serveHTTP(RoleHTTP, server, n.httpListener())
 }

@@ -62,6 +62,7 @@ func (n *node) startKafka(context.Context) error {
 		Guard:   n.users.Guard(),
 		Quotas:  n.quotas,
 		TLS:     n.tls,
+		Logins:  n.plainLogins,
 		Memory:  n.cfg.Memory,
 		Metrics: n.registry,
 		Logger:  n.log,

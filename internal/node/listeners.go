@@ -106,9 +106,6 @@ func (n *node) newListeners(context.Context) (err error) {
 			return nil
 		},
 	}
-	if n.key.Shared() {
-		d.Dial = n.key.Dial
-	}
 	if n.cfg.NameServer == nil && len(n.ports.listeners) > 0 {
 		d.View, err = n.remoteView(remoting.NewClient(nil, d.Dial, n.signedWire()))
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/audit"
 	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/access/plainlogin"
 	"github.com/goddard-mq/goddard/internal/access/quota"
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/backup/schedule"
@@ -56,9 +57,10 @@ type node struct {
 	gatherer prometheus.Gatherer             // reads the registry, and adds the labels of the setting metricsLabel
 	console  atomic.Pointer[console.Console] // nil until the console has started
 
-	tls        *tlsconfig.Endpoint
-	ca         *ca.Service
-	dialRemote tlsconfig.DialFunc // connects with the TLS options in Config.Remote
+	tls         *tlsconfig.Endpoint
+	ca          *ca.Service
+	plainLogins *plainlogin.Policy
+	dialRemote  tlsconfig.DialFunc // connects with the TLS options in Config.Remote
 	// key is the cluster key, with which servers authenticate each other. key.Shared reports whether such a key is
 	// configured.
 	key   *clusterkey.Key
@@ -66,23 +68,24 @@ type node struct {
 	// process is a random id of this process, which is sent in responses with audit log entries or diagnostics. A tool
 	// may query two addresses that belong to the same process. The id lets the tool notice this, and ignore one
 	// response.
-	process    uint64
-	backups    *schedule.Scheduler // nil if no backups are scheduled
-	quotas     *quota.Limiter
-	disks      diskshare.Ledger // has the backlogs of the brokers
-	heartbeats *heartbeat.Sender
-	metadata   *metadata.Store
-	users      *auth.Directory
-	nameServer *nameserver.Server     // nil if the process has no name server
-	controller *controller.Controller // nil if the process has no controller
-	proxy      *proxy.Server          // nil if the process has no gRPC endpoint
-	kafka      *kafka.Server          // nil if the process has no Kafka endpoint
-	stray      *stray.Detector        // nil unless the process has started as a single server
-	listeners  *listener.Server
-	local      localBrokers
-	mirror     mirrorsite.Site
-	clock      *clock.Clock
-	self       self
+	process     uint64
+	backups     *schedule.Scheduler // nil if no backups are scheduled
+	quotas      *quota.Limiter
+	disks       diskshare.Ledger // has the backlogs of the brokers
+	heartbeats  *heartbeat.Sender
+	metadata    *metadata.Store
+	users       *auth.Directory
+	brokerUsers *auth.BrokerUsers      // nil unless the process is a name server that learns them
+	nameServer  *nameserver.Server     // nil if the process has no name server
+	controller  *controller.Controller // nil if the process has no controller
+	proxy       *proxy.Server          // nil if the process has no gRPC endpoint
+	kafka       *kafka.Server          // nil if the process has no Kafka endpoint
+	stray       *stray.Detector        // nil unless the process has started as a single server
+	listeners   *listener.Server
+	local       localBrokers
+	mirror      mirrorsite.Site
+	clock       *clock.Clock
+	self        self
 
 	// clusterChanges wakes followChanges when a server has joined or left the cluster, or the broker groups have
 	// changed.

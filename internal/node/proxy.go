@@ -80,7 +80,7 @@ func (n *node) newProxy() (err error) {
 	if c == nil {
 		return nil
 	}
-	cfg, deps := proxy.DefaultConfig(), proxy.Deps{Logger: n.log, Metrics: metrics.ForProxy(n.registry), TLS: n.tls, Dial: n.dialAsServer, Guard: n.users.Guard()}
+	cfg, deps := proxy.DefaultConfig(), proxy.Deps{Logger: n.log, Metrics: metrics.ForProxy(n.registry), TLS: n.tls, Dial: n.dialForGRPC, Guard: n.users.Guard()}
 	deps.Quotas, deps.Now, deps.Memory = n.quotas, n.now, n.cfg.Memory
 	deps.OwnNameServer = n.ownNameServer
 	deps.StoreHost = n.ports.storeHostAt
@@ -96,7 +96,7 @@ func (n *node) newProxy() (err error) {
 		deps.Local, deps.LocalLimits, deps.NameServers = n.local.master, n.local.limits, n.local.nameServers
 		deps.LocalNamespaces = n.local.namespaces
 		deps.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
-			return n.dialAsServer(ctx, n.local.reach(addr))
+			return n.dialForGRPC(ctx, n.local.reach(addr))
 		}
 	} else if cfg.NameServers, err = route.ParseAddresses(c.NameServers...); err != nil {
 		return err

@@ -51,7 +51,9 @@ func TestCommandsOfTheCA(t *testing.T) {
 	p.want(true, "", asClient("ca.pem", secret)+"goddard produce orders before")
 	p.want(true, "new CA", "goddard cluster ca rotate --finish")
 	p.want(true, "", asClient("both.pem", secret)+"goddard produce orders after")
-	p.eventually(asClient("ca.pem", secret) + "goddard produce orders refused 2>&1 | grep 'unknown authority'")
+	p.eventually(asClient("ca.pem", secret) + "goddard cluster ca > new.pem; test $(grep -c BEGIN new.pem) = 1")
+	p.want(true, "", asClient("ca.pem", secret)+"goddard produce orders old")
+	p.eventually(asClient("new.pem", secret) + "goddard produce orders new")
 	p.eventually("goddard context login prod; goddard produce orders again")
 	p.want(true, "CA was replaced", "goddard cluster events --kind key")
 }
@@ -60,7 +62,7 @@ func TestCASurvivesDisastersAndStaysSecret(t *testing.T) {
 	t.Parallel()
 	p := startProduction(t, noFlags)
 	secret := p.useIt()
-	p.want(true, "CA is left out", "goddard key create backup.key; mkdir shown; cd shown; goddard backup create file://$PWD/open")
+	p.want(true, `"secretKeys":"encrypted"`, "goddard key create backup.key; mkdir shown; cd shown; goddard backup create file://$PWD/default -o json")
 	p.want(true, "", `cd shown
 		goddard backup create file://$PWD/sealed --key-file ../backup.key
 		goddard cluster export > export
@@ -74,7 +76,7 @@ func TestCASurvivesDisastersAndStaysSecret(t *testing.T) {
 	}
 
 	// One server continues with its own data, with another cluster key.
-	p.want(true, "", "goddard cluster recover --data /var/lib/goddard --yes; rm cluster.key; goddard key create cluster.key")
+	p.want(true, "", "goddard cluster recover --data /var/lib/goddard --yes; mv cluster.key old.key; goddard key create cluster.key")
 	if err := p.servers[0].start(); err != nil {
 		t.Fatal(err)
 	}
@@ -89,6 +91,12 @@ func TestCASurvivesDisastersAndStaysSecret(t *testing.T) {
 	const restore = "rm -r /var/lib/goddard; goddard backup restore file://$PWD/shown/sealed --data /var/lib/goddard"
 	p.want(true, "restored", restore+" --key-file backup.key")
 	restored := startRestored()
+	p.eventually(asClient("ca.pem", secret) + "goddard produce orders restored; goddard cluster ca | cmp - ca.pem")
+	restored.kill()
+
+	// Without a backup key, the cluster key of that time decrypts the secret keys and the CA.
+	p.want(true, "restored", "export GODDARD_CLUSTER_KEY_FILE=old.key; "+strings.Replace(restore, "sealed", "default", 1))
+	restored = startRestored()
 	p.eventually(asClient("ca.pem", secret) + "goddard produce orders restored; goddard cluster ca | cmp - ca.pem")
 	restored.kill()
 

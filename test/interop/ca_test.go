@@ -4,6 +4,7 @@
 package interop
 
 import (
+	"encoding/pem"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,8 +17,8 @@ import (
 	"github.com/goddard-mq/goddard/test/interop/rig"
 )
 
-// The clients get one file with both CAs of a replacement. They must accept the servers before and after its end, and
-// must refuse them if they trust another CA.
+// The clients get one file with both CAs of a replacement. They must accept the servers before and after its end, also
+// with only the old CA. They must refuse them if they trust another CA.
 func TestJavaVerifiesTheClustersCA(t *testing.T) {
 	// This comes before TestExamples installs the same client.
 	grpc := grpcJava(t, "GrpcSendOne", "java/src/grpc/java/verifying/InsecureTrustManagerFactory.java")
@@ -64,6 +65,11 @@ func TestJavaVerifiesTheClustersCA(t *testing.T) {
 	}
 	want("sent", caFile)
 	goddard("cluster ca rotate --finish")
+	want("sent", caFile)
+	old, _ := pem.Decode([]byte(both))
+	if err := os.WriteFile(caFile, pem.EncodeToMemory(old), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	want("sent", caFile)
 	want("failed", testcert.Authority(t).CertFile)
 }

@@ -120,6 +120,20 @@ func (d *Directory) AddPassword(ctx context.Context, p Password) error {
 	})
 }
 
+// ReplacePassword puts p in the place of the user's password with a salt, with the same limit. It does nothing if that
+// password is gone.
+func (d *Directory) ReplacePassword(ctx context.Context, salt []byte, p Password) error {
+	return d.apply(ctx, Change{What: "replace the first password of the console", Name: p.User}, func(*User, bool) ([]metadata.Op, error) {
+		for _, old := range d.Passwords(p.User) {
+			if slices.Equal(old.Salt, salt) {
+				p.Limit = old.Limit
+				return []metadata.Op{metadata.Delete(Passwords, old.key()), metadata.Put(Passwords, p.key(), p)}, nil
+			}
+		}
+		return nil, errUnchanged
+	})
+}
+
 // withoutLimits returns the changes after which all passwords of a user give its role.
 func (d *Directory) withoutLimits(name string) (ops []metadata.Op) {
 	for _, p := range d.Passwords(name) {

@@ -59,6 +59,8 @@ type Gate struct {
 	// Set it in a process without a broker, such as a separate name server. Such a process may not know the users that
 	// are defined at the brokers. Without OpenQueries, it would refuse the queries of these users.
 	OpenQueries bool
+	// BrokerUsers, which may be nil, ends OpenQueries once it is complete. Its users may then make queries, too.
+	BrokerUsers *auth.BrokerUsers
 	// AllowLocalAdmin is true if clients on this machine may read and change secret keys while access control is off.
 	AllowLocalAdmin bool
 	// OnRefusal is called when the Gate refuses a request for one of these reasons:
@@ -126,9 +128,11 @@ func (g Gate) CheckSecretKeys(c Caller, fromServerMachine bool, what string) err
 
 // needsGuard reports whether g.Guard, which checks users and their rights, must check a request with the given Access.
 func (g Gate) needsGuard(a Access) bool {
-	isQuery := a.Action == Known || a.Action == Get || a.Action == List
-	return g.Guard != nil && a.Action != Open && !(g.OpenQueries && isQuery)
+	return g.Guard != nil && a.Action != Open && !(g.OpenQueries && a.isQuery())
 }
+
+// isQuery reports whether a request only reads, and needs a user.
+func (a Access) isQuery() bool { return a.Action == Known || a.Action == Get || a.Action == List }
 
 // admit authenticates the caller of a request, stores the name of the user in x.User, and checks the user's rights. If
 // the client uses a namespace, admit also adds it to the topic and group names in the request. It returns an error if
@@ -146,7 +150,8 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	if err := g.checkKey(c, r.Access, r.codeName); err != nil {
 		return err
 	}
-	if !g.needsGuard(r.Access) || r.needsNoUser(x) {
+	forBrokerUsers := g.BrokerUsers.Complete() && r.Access.isQuery()
+	if (!forBrokerUsers && !g.needsGuard(r.Access)) || r.needsNoUser(x) {
 		return g.translate(x, r)
 	}
 	req := &x.Request
@@ -155,7 +160,11 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	if identityInHeader || forwarded {
 		fields = withoutCaller(fields)
 	}
-	k := g.Guard.Begin(auth.Caller(c), r.codeName)
+	guard := g.Guard
+	if forBrokerUsers {
+		guard = g.BrokerUsers.GuardOf(g.Guard, fields, req.Body)
+	}
+	k := guard.Begin(auth.Caller(c), r.codeName)
 	k.Signed(fields, req.Body)
 	// If the request names no user, take the user from the connection's TLS certificate. There are two exceptions:
 	//   - The caller has the cluster key. Its certificate names no user.
@@ -165,7 +174,9 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 			k.Certified(user)
 		}
 	}
-	x.User = k.User()
+	if guard == g.Guard { // A broker's user must not be taken for a user of this process with the same name.
+		x.User = k.User()
+	}
 	// Add the namespace to the names in the request. This must come after the signature check, because the client has
 	// signed the original names. It must come before the rights check, because rights refer to names that include the
 	// namespace. Skip this work for an unknown caller, whose request is refused below anyway.

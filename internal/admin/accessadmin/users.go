@@ -11,6 +11,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/userrequest"
+	"github.com/goddard-mq/goddard/internal/transport/confidential"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -65,7 +66,7 @@ func UsersWithSecrets(ctx context.Context, a *admin.Conn, b admin.Broker) (users
 func usersWithSecrets(ctx context.Context, a *admin.Conn, b admin.Broker, body any) (users []auth.User, skipped, err error) {
 	req := &remoting.Command{Code: protocol.ListUsers}
 	req.Fields.Add("secrets", "true")
-	listing, err := userrequest.Ask[auth.Listing](ctx, a, b, req, body)
+	listing, err := userrequest.Ask[auth.Listing](confidential.Require(ctx), a, b, req, body)
 	if !admin.IsCode(err, protocol.RequestCodeNotSupported) {
 		return listing.Users, nil, err
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/transport/confidential"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -29,6 +30,9 @@ func BeginBackup(ctx context.Context, a *admin.Conn, addr string) (*protocol.Bac
 
 // ReadBackup returns a part of a snapshot, and where it continues.
 func ReadBackup(ctx context.Context, a *admin.Conn, addr string, req *protocol.ReadBackupHeader) (data []byte, next int64, err error) {
+	if req.Part == protocol.BackupSecrets || req.Part == protocol.BackupPasswords {
+		ctx = confidential.Require(ctx)
+	}
 	resp, err := a.Ask(ctx, addr, &remoting.Command{Code: protocol.ReadBackup, Header: header.Of(req)})
 	if err != nil {
 		return nil, 0, err

@@ -13,6 +13,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/transport/confidential"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -130,6 +131,9 @@ func changeSettings(ctx context.Context, a *admin.Conn, servers []admin.Settings
 		}
 		if err := config.CheckUnit(key, values[key]); err != nil {
 			return nil, admin.Invalid("%v", err)
+		}
+		if config.HasSecret(config.KV{Key: key, Value: values[key]}) {
+			ctx = confidential.Require(ctx)
 		}
 		value := config.WithoutUnit(key, values[key])
 		fmt.Fprintf(&body, "%s=%s\n", key, strings.ReplaceAll(value, `\`, `\\`))

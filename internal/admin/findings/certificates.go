@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 )
@@ -58,4 +59,23 @@ func (j *judgement) untrusted(scope Scope, addr string, fault *tls.CertificateVe
 		cause = j.unnamed(addr, mismatch.Host)
 	}
 	j.add(BadCertificate, Warning, scope, addr, "doctor", cause)
+}
+
+// plainLogins adds one finding for the servers that accept passwords without TLS, although nobody has chosen that.
+func (j *judgement) plainLogins() {
+	var clients []string
+	for _, r := range j.Reports {
+		if r.PlainClient != "" {
+			clients = append(clients, r.PlainClient)
+		}
+	}
+	slices.Sort(clients)
+	if len(clients) > 0 {
+		j.add(PlainLogins, Warning, OfCluster, j.clusterName(), "cluster ca",
+			j.Say("A password or secret key came from %s without TLS. Give that client TLS and a new secret.",
+				strings.Join(slices.Compact(clients), ", ")))
+	} else if slices.ContainsFunc(j.Reports, func(r Report) bool { return r.PlainLogins }) {
+		j.add(PlainLogins, Notice, OfCluster, j.clusterName(), "cluster ca",
+			j.Say("The servers accept passwords without TLS. Set tls.server.allowPlainLogins=false, or true if you trust the network."))
+	}
 }

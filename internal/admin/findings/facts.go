@@ -99,6 +99,10 @@ type Report struct {
 	Unnamed []string `json:"unnamed,omitempty"`
 	// SmallDisk says why the disk is too small for the brokers of the server, and what fits. It is empty otherwise.
 	SmallDisk string `json:"smallDisk,omitempty"`
+	// PlainLogins is true if the server accepts passwords without TLS, although nobody has chosen that. PlainClient is
+	// the IP address of a client that has recently sent one, or "".
+	PlainLogins bool   `json:"plainLogins,omitempty"`
+	PlainClient string `json:"plainClient,omitempty"`
 	// Open is true if the server serves everybody in the network, and OpenByChoice if it has --auth=off for that.
 	Open         bool `json:"open,omitempty"`
 	OpenByChoice bool `json:"openByChoice,omitempty"`

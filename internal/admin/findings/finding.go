@@ -47,6 +47,7 @@ const (
 	BadCertificate Kind = "wrong_certificate"
 	Unprotected    Kind = "unprotected"
 	OpenToNetwork  Kind = "open_to_network"
+	PlainLogins    Kind = "plain_logins"
 	UpgradeOpen    Kind = "upgrade_unfinished"
 	Undecided      Kind = "undecided_transactions"
 	Unasked        Kind = "unasked_transactions"
@@ -63,7 +64,7 @@ func Kinds() []Kind {
 		NotChecked, NoMajority, NoLeader, NoMaster, ServerDown, ServerImpaired, NameClash, ReplicaBehind, Incomplete,
 		SendsRefused, SendsFailed, TopicRefused, DiskFull, DiskTooSmall, TierLate, BackupLate, MirrorStopped, MirrorConflict,
 		MirrorBehind, Certificate, Unprotected, UpgradeOpen, Undecided, NoMembers, NoProgress, DeadLetters, GroupStopped,
-		OpenToNetwork, Unregistered, Unasked, MessagesLost, Unconfirmed, BadCertificate,
+		OpenToNetwork, Unregistered, Unasked, MessagesLost, Unconfirmed, BadCertificate, PlainLogins,
 	}
 	for _, fault := range protocol.FaultKinds {
 		kinds = append(kinds, Kind(fault))

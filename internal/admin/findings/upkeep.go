@@ -26,6 +26,7 @@ func (j *judgement) upkeep() {
 	j.unconfirmedOwners()
 	j.certificates()
 	j.openServers()
+	j.plainLogins()
 	if open := accessadmin.Unprotected(j.Nodes); len(open) > 0 {
 		cause := j.Say("Access control is not enforced at %s, unlike at the other brokers. Start these servers with --auth.", strings.Join(open, ", "))
 		j.add(Unprotected, Warning, OfCluster, j.clusterName(), describeCluster, cause).grace = deploymentGrace

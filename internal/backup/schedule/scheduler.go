@@ -29,9 +29,11 @@ type Config struct {
 	Cluster  string
 	Archive  *archive.Archive
 	Interval time.Duration
-	Keep     int32  // 0: all
-	KeyFile  string // read for each backup; "": secret keys are left out
+	Keep     int32 // 0: all
 	Logger   *slog.Logger
+	// KeyFile is the backup key, and ClusterKeyFile its default. They are read for each backup. If both are "", secret
+	// keys are left out.
+	KeyFile, ClusterKeyFile string
 }
 
 const (
@@ -63,7 +65,7 @@ func New(cfg Config) (*Scheduler, error) {
 
 func (s *Scheduler) readKey() (*backup.Key, error) {
 	if s.cfg.KeyFile == "" {
-		return nil, nil
+		return backup.DefaultKey(s.cfg.ClusterKeyFile)
 	}
 	key, err := backup.ReadKey(s.cfg.KeyFile)
 	if err != nil {

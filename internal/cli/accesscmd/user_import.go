@@ -109,7 +109,7 @@ func (im *userImport) askBrokers(ctx context.Context) (users []auth.User, left, 
 	if keys.AccessKey == "" || keys.SecretKey == "" {
 		return nil, nil, fmt.Errorf("--from needs the keys of a super user of that cluster in %s and %s", SourceAccessKeyVariable, SourceSecretKeyVariable)
 	}
-	source, err := admin.New(admin.Config{NameServers: im.from, Credentials: keys})
+	source, err := admin.New(admin.Config{NameServers: im.from, Credentials: keys, PlainSecrets: command.TurnsTLSOff()})
 	if err != nil {
 		return nil, nil, command.Usagef("--from: %w", err)
 	}

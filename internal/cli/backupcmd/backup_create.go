@@ -45,6 +45,11 @@ func newBackupCreate() *cobra.Command {
 				return err
 			}
 			defer closeAll()
+			if key == nil {
+				if key, err = backup.DefaultKey(f.ClusterKeyFile()); err != nil {
+					return err
+				}
+			}
 			bar := render.StartProgress(cmd, "backing up")
 			m, err := backup.Create(cmd.Context(), backup.CreateOptions{
 				Admin: a, Cluster: f.Target.Cluster, Archive: to, Key: key, Progress: &bar.Progress, Notice: bar.Notice,
@@ -85,6 +90,7 @@ func newBackupCreate() *cobra.Command {
 	f.AddWithoutBroker(cmd, "text", "json")
 	f.Timeout = time.Minute // a snapshot waits for the replicas, and the responses are large
 	cmd.Flags().Lookup("timeout").DefValue = f.Timeout.String()
-	keyFile.addTo(cmd, "encrypts the secret keys of users, at least 32 characters; without it they are left out")
+	keyFile.addTo(cmd, "encrypts the secret keys of users, at least 32 characters; "+
+		"default: the cluster key, and without that they are left out")
 	return cmd
 }

@@ -54,12 +54,20 @@ func newBackupRestore() *cobra.Command {
 			if o.Key, err = keyFile.read(cmd); err != nil {
 				return err
 			}
+			isDefaultKey := o.Key == nil
+			if isDefaultKey {
+				o.Key = defaultKey()
+			}
 			if o.Manifest, err = backup.FindForRestore(cmd.Context(), o.Archive, id); err != nil {
 				return err
 			}
 			bar := render.StartProgress(cmd, "restoring")
 			o.Progress = &bar.Progress
 			settings, err := backup.Restore(cmd.Context(), o)
+			if isDefaultKey && errors.Is(err, backup.ErrWrongKey) { // Nothing is written yet.
+				o.Key = nil
+				settings, err = backup.Restore(cmd.Context(), o)
+			}
 			bar.Stop()
 			if cmd.Context().Err() != nil && err != nil {
 				return errors.New("interrupted: the same command continues the restore")
@@ -78,8 +86,17 @@ func newBackupRestore() *cobra.Command {
 	flags.StringVar(&id, "id", "", "backup to restore, see 'goddard backup list'; default: the newest one, unless several clusters have its name")
 	flags.StringVarP(&o.Group, "broker", "b", "", "only this broker group")
 	flags.StringVar(&tier, "tiered-store", "", "`URL` to which the old messages of tiered topics are copied; it becomes tieredStoreURL")
-	keyFile.addTo(cmd, "decrypts the secret keys of users; without it they are left out")
+	keyFile.addTo(cmd, "decrypts the secret keys of users; default: the cluster key, and if that does not fit they are left out")
 	return cmd
+}
+
+// defaultKey returns the cluster key that the environment or the current context names, or nil. A restore needs no
+// cluster, so it goes on without a key that cannot be read, and reports what it has left out.
+func defaultKey() *backup.Key {
+	var c command.Connection
+	_ = c.UseDefault(nil)
+	key, _ := backup.DefaultKey(c.ClusterKeyFile())
+	return key
 }
 
 // storeWith returns what a broker with some settings passes to its store.
@@ -105,10 +122,12 @@ func reportRestored(cmd *cobra.Command, o *backup.RestoreOptions, settings []con
 	case m.KeysLeftOut && o.Key != nil:
 		cmd.PrintErrln("goddard: the secret keys of users are left out, because the backup is of a server without --auth: give each user a new key")
 	case m.SecretCount > 0 && o.Key == nil:
-		cmd.PrintErrln("goddard: the secret keys and passwords of users are left out: restore again with --key-file into an empty directory, or give each user a new key")
+		cmd.PrintErrln("goddard: the secret keys and passwords of users are left out: " +
+			"restore again with --key-file into an empty directory, or give each user a new key. " +
+			"A backup that was created without a backup key needs the cluster key of that time")
 	}
 	if m.HasCA && (m.Secrets == nil || m.KeysLeftOut || o.Key == nil) {
-		cmd.PrintErrln("goddard: the cluster's CA is left out, because it needs a backup key: " +
+		cmd.PrintErrln("goddard: the cluster's CA is left out, because it needs the key of the backup: " +
 			"the restored cluster creates a new CA, and clients that verify servers need the output of 'goddard cluster ca'")
 	}
 	text := fmt.Sprintf("restored %s to %s\nStart the server with: goddard server --data %s\n", &line, o.Data, o.Data)

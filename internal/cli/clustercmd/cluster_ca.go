@@ -4,6 +4,8 @@
 package clustercmd
 
 import (
+	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"fmt"
 
@@ -70,20 +72,23 @@ func newClusterCARotate() *cobra.Command {
 		Use:   "rotate",
 		Short: "Replace the cluster's CA, in two steps",
 		Long: "Create the next CA. The servers keep using the current one, and 'goddard cluster ca' prints both.\n" +
-			"When all clients trust both, --finish switches the servers to the next CA, and deletes the old one.\n" +
-			"Open connections stay. Both steps need the cluster key.",
+			"--finish lets the old CA sign the next one, switches the servers to it, and deletes the old key.\n" +
+			"Clients that trust either CA keep working. Both steps need the cluster key.",
 		Example: "  goddard cluster ca rotate\n  goddard cluster ca > ca.pem\n  goddard cluster ca rotate --finish",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return withCA(cmd, &f, func(a *admin.Conn, status *protocol.CAStatus) (err error) {
 				step := protocol.ChangeCAHeader{Action: protocol.BeginCA}
 				report := "The cluster has a next CA. Give all clients the output of 'goddard cluster ca', and repeat\n" +
 					"'goddard context login'. Then run 'goddard cluster ca rotate --finish'."
+				if !signsSuccessors(status.Authorities[0]) {
+					report += "\n" + restartFirst
+				}
 				if finish {
 					if step, err = finishingStep(cmd, &confirm, status); err != nil {
 						return err
 					}
-					report = "The servers use the new CA. Clients should stop trusting the old one: give them the output\n" +
-						"of 'goddard cluster ca' again."
+					report = "The servers use the new CA. A client trusts the old one until it has the new output of\n" +
+						"'goddard cluster ca' and has restarted."
 				}
 				if status, err = clusteradmin.ChangeCA(cmd.Context(), a, step); err != nil {
 					return err
@@ -109,6 +114,22 @@ func finishingStep(cmd *cobra.Command, confirm *command.Confirmation, status *pr
 		return step, errors.New("the cluster has no next CA: begin with 'goddard cluster ca rotate'")
 	}
 	step.Next = status.Authorities[1].ID
-	const question = "Clients that trust only the old CA cannot connect afterwards. Switch to the next CA?"
+	question := "Switch to the next CA?"
+	if !signsSuccessors(status.Authorities[0]) {
+		question = "Clients that have not restarted with both CAs may be unable to connect afterwards. " + question
+	}
 	return step, confirm.Confirm(cmd, change.Known{Asks: change.AskPerson}, question)
+}
+
+const restartFirst = "Before that, restart the clients: the current CA is from Goddard 1.5.0, and not all of them accept its\n" +
+	"signature on the next one."
+
+// signsSuccessors reports whether all clients accept the signature of a CA on another CA.
+func signsSuccessors(a protocol.Authority) bool {
+	block, _ := pem.Decode([]byte(a.Certificate))
+	if block == nil {
+		return false
+	}
+	cert, err := x509.ParseCertificate(block.Bytes)
+	return err == nil && !cert.MaxPathLenZero
 }

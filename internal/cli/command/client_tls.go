@@ -4,12 +4,15 @@
 package command
 
 import (
+	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 
 	"github.com/spf13/pflag"
 
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
+	"github.com/goddard-mq/goddard/internal/transport/confidential"
 	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
 )
 
@@ -71,17 +74,27 @@ func (c *NamedCluster) tlsOptions() (tlsconfig.Client, error) {
 	return o, nil
 }
 
+// TurnsTLSOff reports whether the environment asks for plain text, also for secret keys.
+func TurnsTLSOff() bool {
+	on, err := textvalue.Bool(os.Getenv(TLSVariable))
+	return err == nil && !on && os.Getenv(TLSVariable) != ""
+}
+
 // Use takes the name servers, the credentials and the TLS of a cluster.
 func (c *Connection) Use(named NamedCluster) error {
 	c.NameServers, c.Credentials, c.KeyFile = named.NameServers, named.Credentials(), named.ClusterKeyFile
 	c.variables = named.variables
 	c.otherUser = c.Credentials.AccessKey != named.AccessKey
 	options, err := named.tlsOptions()
-	if err == nil {
-		c.TLSOptions = options
-		c.TLS, err = options.Config()
+	if err != nil {
+		return err
 	}
-	return err
+	if c.currentTLS, err = options.Watch(); err != nil {
+		return err
+	}
+	c.TLSOptions, c.TLS = options, c.currentTLS()
+	c.plainSecrets = c.TLS == nil && c.variables.get(TLSVariable) != ""
+	return nil
 }
 
 // UseDefault is use for the name servers of a flag or, without any, for the default cluster.
@@ -99,6 +112,9 @@ func (c *Connection) UseDefault(nameServers []string) error {
 // tlsRemedy returns what to change if TLS may be the cause of an error, otherwise "".
 func (c *Connection) tlsRemedy(err error) string {
 	const orContext = " (see 'goddard context --help')"
+	if errors.Is(err, confidential.ErrNoTLS) {
+		return "if the server has TLS disabled and you trust the network, " + TLSVariable + "=false sends the keys in plain text"
+	}
 	switch tlsFailureOf(err) {
 	case notTLS:
 		return ""

@@ -36,10 +36,12 @@ type Connection struct {
 	ErrOut      func() io.Writer // for notifications; nil: none
 	Patience    time.Duration    // see admin.Config
 
-	verified  bool     // see VerifiedAdmin
-	otherUser bool     // the environment names a user who is not the one of the context
-	attempt   *Attempt // nil unless AddTo was called
-	variables variables
+	currentTLS   func() *tls.Config // returns TLS with the present content of the CA file
+	plainSecrets bool               // the user has turned TLS off, also for secret keys
+	verified     bool               // see VerifiedAdmin
+	otherUser    bool               // the environment names a user who is not the one of the context
+	attempt      *Attempt           // nil unless AddTo was called
+	variables    variables
 }
 
 // AddTo adds --nameserver and --context. See chosenCluster for their precedence and their default.
@@ -108,11 +110,17 @@ func (c *Connection) connect(keyFile string, attempt *Attempt, cfg admin.Config)
 	}
 	cfg.NameServers = c.NameServers
 	cfg.Dial = key.Dial
+	cfg.PlainSecrets = c.plainSecrets
 	if c.TLS != nil && !key.Shared() {
-		cfg.Dial = tlsconfig.DialerOver(c.Env.Dial, c.TLS)
+		cfg.Dial = c.dialTLS()
 	}
 	cfg.Dial = attempt.beginOnDial(cfg.Dial)
 	return admin.New(cfg)
+}
+
+// dialTLS returns the function that connects with TLS. A command that runs for long follows the changes of its CA file.
+func (c *Connection) dialTLS() tlsconfig.DialFunc {
+	return tlsconfig.Following(c.Env.Dial, c.currentTLS)
 }
 
 // notify tells the user something that is no error.
@@ -132,7 +140,10 @@ func (c *Connection) AdminAsUser() (*admin.Conn, error) {
 
 // Option returns the option for clients that connect to the cluster.
 func (c *Connection) Option() client.Option {
-	option := client.Options(client.NameServers(c.NameServers...), client.SignWith(client.Credentials(c.Credentials)), client.TLS(c.TLS))
+	option := client.Options(client.NameServers(c.NameServers...), client.SignWith(client.Credentials(c.Credentials)))
+	if c.TLS != nil {
+		return client.Options(option, client.Dialer(c.dialTLS()))
+	}
 	if c.Env.Network != nil {
 		return client.Options(option, client.Dialer(c.Env.Dial))
 	}

@@ -7,6 +7,7 @@ package command
 // does, the command must not have more rights than that user. So it uses the key only if the user is an administrator.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,6 +46,9 @@ func (c *Connection) chooseKeyFile(timeout time.Duration) (string, error) {
 	}
 	return "", nil
 }
+
+// ClusterKeyFile returns the file with the cluster key that the environment or else the context names, or "".
+func (c *Connection) ClusterKeyFile() string { return cmp.Or(c.keyFileVariable(), c.KeyFile) }
 
 // keyFileVariable returns the file with the cluster key that the environment names, or "".
 func (c *Connection) keyFileVariable() string {

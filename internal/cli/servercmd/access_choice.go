@@ -54,6 +54,9 @@ func (f *serverFlags) setServerAccess(s *settings, environ []string) {
 		s.warnings = append(s.warnings, "access control stays on, as at the last start: "+chooseAccess)
 	}
 	f.setAccess(s, environ)
+	if c := s.node.Access; c != nil {
+		c.Begins = last == "" || last == string(authOff)
+	}
 	if f.auth != "" || s.node.Access != nil || last == string(authOff) || slices.Contains(s.declined, last) {
 		return
 	}

@@ -39,7 +39,7 @@ func (s *Service) Certificate(local net.Addr) (*tls.Certificate, error) {
 	if now.After(signer.cert.NotAfter) {
 		signer = all[len(all)-1]
 	}
-	name := signer.cert.Subject.CommonName + " " + strings.Join(hosts, " ")
+	name := string(signer.cert.SubjectKeyId) + " " + strings.Join(hosts, " ")
 	if pair := s.issued[name]; pair != nil && isFresh(pair.Leaf, now) {
 		return pair, nil
 	}

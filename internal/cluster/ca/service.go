@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/observe/events"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
@@ -28,16 +29,20 @@ type Deps struct {
 	Logger   *slog.Logger
 	// Hosts returns a new list of the names and addresses of this server. They may have ports.
 	Hosts func() []string
+	// Format returns the data format up to which the upgrade of the cluster is finished.
+	Format func() int
 }
 
 // Service is the CA at one server. Its methods may be called concurrently. Only those with a context block.
 type Service struct {
 	d Deps
 
-	mu     vsync.Mutex
-	value  []byte                      // is the entry from which parsed was made
-	parsed []authority                 // has the current CA, and then the next one
-	issued map[string]*tls.Certificate // has the certificates of this server, by their signer and names
+	mu       vsync.Mutex
+	value    []byte                      // is the entry from which parsed was made
+	parsed   []authority                 // has the current CA, and then the next one
+	founding bool                        // is entry.Founding
+	offered  string                      // is the id of the CA that FirstEntries has returned, until Run has logged it
+	issued   map[string]*tls.Certificate // has the certificates of this server, by their signer and names
 }
 
 // New returns the Service of a server.
@@ -57,32 +62,70 @@ func (s *Service) authoritiesLocked() []authority {
 	}
 	var err error
 	s.value = e.Value
-	if s.parsed, err = parseEntry(e); err != nil {
+	if s.parsed, s.founding, err = parseEntry(e); err != nil {
 		s.d.Logger.Error("the cluster's CA is damaged, so clients cannot verify this server", "err", err)
 	}
 	return s.parsed
 }
 
-func parseEntry(e metadata.Entry) ([]authority, error) {
+func parseEntry(e metadata.Entry) (all []authority, founding bool, err error) {
 	if len(e.Value) == 0 {
-		return nil, nil
+		return nil, false, nil
 	}
 	var value entry
 	if err := e.Decode(&value); err != nil {
-		return nil, err
+		return nil, false, err
 	}
-	var all []authority
 	for _, one := range []*stored{&value.Current, value.Next} {
 		if one == nil {
 			continue
 		}
 		a, err := one.parse()
 		if err != nil {
-			return nil, err
+			return nil, false, err
 		}
 		all = append(all, a)
 	}
-	return all, nil
+	return all, value.Founding, nil
+}
+
+// FromTheStart reports whether the cluster was created with a CA. Its clients have then always been able to verify it.
+// A cluster that an earlier release has created, or that had clients before it got its key, was not.
+func (s *Service) FromTheStart() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.authoritiesLocked()
+	return s.founding
+}
+
+// FirstEntries returns the entry with a CA for a cluster that is being created. It returns nothing if this server
+// already has a CA, which its clients may trust.
+func (s *Service) FirstEntries() ([]metadata.Op, error) {
+	if _, exists := s.d.Metadata.Get(metadata.Authority, entryKey); exists {
+		return nil, nil
+	}
+	first, err := generate(newName(), s.d.Now())
+	if err != nil {
+		return nil, err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.offered = first.id()
+	return []metadata.Op{metadata.Put(metadata.Authority, entryKey, entry{Current: first, Founding: true})}, nil
+}
+
+// logFirstEntry logs the creation of the CA once, if the cluster has taken the one from FirstEntries.
+func (s *Service) logFirstEntry() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if all := s.authoritiesLocked(); len(all) > 0 && all[0].public().ID == s.offered {
+		s.logCreated(s.offered)
+		s.offered = ""
+	}
+}
+
+func (s *Service) logCreated(id string) {
+	s.d.Logger.Info("the cluster's CA was created", "id", id, events.Key.Attr())
 }
 
 // Public returns the certificates that clients should trust: that of the current CA, and then that of the next one.
@@ -102,6 +145,7 @@ func (s *Service) Run(ctx context.Context, mayCreate func() bool) {
 	defer changes.Close()
 	var fault faultlog.Fault
 	for {
+		s.logFirstEntry()
 		var again <-chan time.Time
 		// The watcher also reports when the metadata becomes shared.
 		if _, exists := s.d.Metadata.Get(metadata.Authority, entryKey); !exists && s.d.Metadata.Shared() {
@@ -122,7 +166,7 @@ func (s *Service) Run(ctx context.Context, mayCreate func() bool) {
 }
 
 func (s *Service) create(ctx context.Context) error {
-	first, err := generate(s.d.Now())
+	first, err := generate(newName(), s.d.Now())
 	if err != nil {
 		return err
 	}
@@ -131,7 +175,7 @@ func (s *Service) create(ctx context.Context) error {
 		return nil
 	}
 	if err == nil {
-		s.d.Logger.Info("the cluster's CA was created", "id", first.id(), events.Key.Attr())
+		s.logCreated(first.id())
 	}
 	return err
 }
@@ -144,15 +188,25 @@ var (
 
 // Begin adds a next CA, unless there is one.
 func (s *Service) Begin(ctx context.Context) error {
-	next, err := generate(s.d.Now())
-	if err != nil {
-		return err
-	}
+	var next stored
 	changed, err := s.update(ctx, func(e entry) (*entry, error) {
 		if e.Next != nil {
 			return nil, nil
 		}
-		return &entry{Current: e.Current, Next: &next}, nil
+		current, err := e.Current.parse()
+		if err != nil {
+			return nil, err
+		}
+		name := newName()
+		// Servers of the previous release would keep their old certificates if the name stayed.
+		if current.passesOnItsName() && s.d.Format() >= dataformat.V11 {
+			name = current.cert.Subject.CommonName
+		}
+		if next, err = generate(name, s.d.Now()); err != nil {
+			return nil, err
+		}
+		e.Next = &next
+		return &e, nil
 	})
 	if changed {
 		s.d.Logger.Info("the cluster has a next CA", "id", next.id(), events.Key.Attr())
@@ -160,7 +214,7 @@ func (s *Service) Begin(ctx context.Context) error {
 	return err
 }
 
-// Finish replaces the current CA by the next one, which must have the id. A repetition succeeds.
+// Finish lets the current CA sign the next one, which must have the id, and replaces it by that. A repetition succeeds.
 func (s *Service) Finish(ctx context.Context, id string) error {
 	changed, err := s.update(ctx, func(e entry) (*entry, error) {
 		switch {
@@ -169,7 +223,15 @@ func (s *Service) Finish(ctx context.Context, id string) error {
 		case e.Next == nil || e.Next.id() != id:
 			return nil, ErrNotNext
 		}
-		return &entry{Current: *e.Next}, nil
+		current, err := e.Current.parse()
+		if err != nil {
+			return nil, err
+		}
+		next, err := current.vouchFor(*e.Next)
+		if err != nil {
+			return nil, err
+		}
+		return &entry{Current: next, Founding: e.Founding}, nil
 	})
 	if changed {
 		s.d.Logger.Info("the cluster's CA was replaced", "id", id, events.Key.Attr())

@@ -4,16 +4,20 @@
 package ca
 
 import (
+	"crypto/rand"
 	"crypto/x509"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -31,14 +35,16 @@ type server struct {
 	t      *testing.T
 	hosts  []string
 	offset time.Duration
+	format int
 }
 
 func newServer(t *testing.T, store *metadata.Store) *server {
-	s := &server{t: t, hosts: []string{"mq1:9876"}}
+	s := &server{t: t, hosts: []string{"mq1:9876"}, format: dataformat.Current}
 	s.Service = New(Deps{
 		Metadata: store,
 		Now:      func() time.Time { return time.Now().Add(s.offset) },
 		Logger:   slog.New(slog.DiscardHandler),
+		Format:   func() int { return s.format },
 		Hosts:    func() []string { return append([]string(nil), s.hosts...) },
 	})
 	return s
@@ -65,8 +71,28 @@ func (s *server) leaf() *x509.Certificate {
 func (s *server) verify(trusted []protocol.Authority, host string) error {
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM([]byte((&protocol.CAStatus{Authorities: trusted}).PEM()))
-	_, err := s.leaf().Verify(x509.VerifyOptions{Roots: roots, DNSName: host})
+	links := x509.NewCertPool()
+	chain := s.chain()
+	for _, link := range chain[1:] {
+		links.AddCert(link)
+	}
+	_, err := chain[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: links, DNSName: host})
 	return err
+}
+
+// chain returns the certificates that the server sends.
+func (s *server) chain() []*x509.Certificate {
+	pair, err := s.Certificate(nil)
+	check(s.t, err)
+	chain, err := x509.ParseCertificates(slices.Concat(pair.Certificate...))
+	check(s.t, err)
+	return chain
+}
+
+// replace takes both steps of a replacement.
+func (s *server) replace() {
+	check(s.t, s.Begin(s.t.Context()))
+	check(s.t, s.Finish(s.t.Context(), s.Public()[1].ID))
 }
 
 func TestCertificateHasTheNamesOfItsServer(t *testing.T) {
@@ -160,8 +186,101 @@ func TestReplacement(t *testing.T) {
 			check(t, s.Finish(ctx, both[1].ID))
 		}
 		check(t, other.verify(both, "mq1"))
-		if other.verify(old, "mq1") == nil || s.HasIssued(before) || len(s.Public()) != 1 {
+		check(t, other.verify(old, "mq1"))
+		if s.HasIssued(before) || len(s.Public()) != 1 {
 			t.Error("the old CA is still in use")
+		}
+	})
+}
+
+func TestClientsSurviveSeveralReplacements(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, s *server) {
+		files := [][]protocol.Authority{s.Public()} // has what the clients of each CA trust, the newest first
+		for range maxLinks + 1 {
+			thief := newServer(t, metadata.InMemory())
+			e, _ := s.d.Metadata.Get(metadata.Authority, entryKey)
+			_, err := thief.d.Metadata.Change(t.Context(), metadata.Put(e.Kind, e.Key, e.Value))
+			check(t, err)
+
+			s.replace()
+			files = slices.Insert(files, 0, s.Public())
+			for age, trusted := range files {
+				if err := s.verify(trusted, "mq1"); (err == nil) != (age <= maxLinks) {
+					t.Errorf("a client that has missed %d replacements: %v", age, err)
+				}
+			}
+			if thief.verify(s.Public(), "mq1") == nil || s.HasIssued(thief.leaf()) {
+				t.Error("the old key still counts for those who trust only the new CA")
+			}
+		}
+	})
+}
+
+func TestExpiredLinksAreNotSent(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, s *server) {
+		s.replace()
+		time.Sleep(authorityLife - 100*day)
+		s.replace()
+		time.Sleep(200 * day)
+		check(t, s.verify(s.Public(), "mq1"))
+		if chain := s.chain(); len(chain) != 2 {
+			t.Errorf("the chain has %d certificates, want the server's and one link", len(chain))
+		}
+	})
+}
+
+// limitChains turns the CA into one of Goddard 1.5.0, which allows no other CA below it.
+func (s *server) limitChains() {
+	_, err := s.update(s.t.Context(), func(e entry) (*entry, error) {
+		a, err := e.Current.parse()
+		check(s.t, err)
+		a.cert.MaxPathLen, a.cert.MaxPathLenZero = 0, true
+		e.Current.Certificate, err = x509.CreateCertificate(rand.Reader, a.cert, a.cert, a.cert.PublicKey, a.key)
+		return &e, err
+	})
+	check(s.t, err)
+}
+
+func TestSuccessorsOfALimitedCA(t *testing.T) {
+	for format, keepsName := range map[int]bool{dataformat.V10: false, dataformat.V11: true} {
+		t.Run(fmt.Sprint("format ", format), func(t *testing.T) {
+			inVirtualTime(t, func(t *testing.T, s *server) {
+				s.format = format
+				s.limitChains()
+				name := s.leaf().Issuer.CommonName
+				for range 3 {
+					before := s.Public()
+					s.replace()
+					check(t, s.verify(s.Public(), "mq1"))
+					check(t, s.verify(append(before, s.Public()...), "mq1"))
+					if got := s.leaf().Issuer.CommonName; (got == name) != keepsName {
+						t.Errorf("%q is the successor of %q", got, name)
+					}
+					if chain := s.chain(); len(chain[1].AuthorityKeyId) == 0 || len(chain[0].AuthorityKeyId) == 0 {
+						t.Error("clients cannot tell CAs of one name apart")
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestOnlyANewClusterHasItsCAFromTheStart(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, later *server) {
+		founder := newServer(t, metadata.InMemory())
+		ops, err := founder.FirstEntries()
+		check(t, err)
+		_, err = founder.d.Metadata.Change(t.Context(), ops...)
+		check(t, err)
+		for range 2 {
+			if !founder.FromTheStart() || later.FromTheStart() {
+				t.Errorf("FromTheStart is %t in a new cluster, and %t in another", founder.FromTheStart(), later.FromTheStart())
+			}
+			founder.replace()
+			later.replace()
+		}
+		if ops, err := later.FirstEntries(); len(ops) > 0 || err != nil {
+			t.Errorf("a server with a CA offers another one (%v)", err)
 		}
 	})
 }

@@ -92,16 +92,21 @@ type Config struct {
 	Fixed  func() error    // if set, returns why Users must not be changed now, or nil
 	Logger *slog.Logger    // nil discards the log
 	Rounds int             // of PBKDF2; 0 means defaultRounds
+	// AccessBegins is true if the server has access control, and its last start has enforced none.
+	AccessBegins bool
 }
 
 // Open reads the users. At the first start in a directory, it gives the first user a generated password and returns it.
+// When access control begins, it replaces that password, because a server without access control prints it to its log.
 func Open(cfg *Config) (u *Users, password string, err error) {
 	u = &Users{
 		Directory: cfg.Users, Local: &LocalUsers{Path: filepath.Join(cfg.Dir, UsersFile)}, log: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)),
 		Rounds: cmp.Or(cfg.Rounds, defaultRounds), hashes: make(chan struct{}, 2), fixed: cfg.Fixed,
 	}
 	if _, err = u.Local.pending(); errors.Is(err, os.ErrNotExist) {
-		password, err = u.Local.Generate(auth.FirstUser, false)
+		password, err = u.Local.generate(auth.FirstUser, fileUser{Private: cfg.AccessBegins})
+	} else if err == nil && cfg.AccessBegins {
+		password, err = u.replaceFirstPassword()
 	}
 	if err == nil && u.Directory == nil {
 		if u.own, err = metadata.Open(metadata.Options{Dir: filepath.Join(cfg.Dir, "metadata"), Logger: cfg.Logger}); err == nil {
@@ -109,6 +114,20 @@ func Open(cfg *Config) (u *Users, password string, err error) {
 		}
 	}
 	return u, password, err
+}
+
+// replaceFirstPassword returns the successor of the password of a first start without access control. It returns "" if
+// that password no longer works.
+func (u *Users) replaceFirstPassword() (string, error) {
+	first, found := u.Local.printed()
+	isFirst := func(p auth.Password) bool { return slices.Equal(p.Salt, first.Salt) }
+	switch {
+	case found && slices.ContainsFunc(u.Directory.Passwords(first.Name), isFirst):
+		return u.Local.generate(first.Name, fileUser{Private: true, Replaces: first.Salt})
+	case found && !first.Moved:
+		return u.Local.generate(first.Name, fileUser{Private: true})
+	}
+	return "", nil
 }
 
 func (u *Users) Close() error {
@@ -143,6 +162,8 @@ func (u *Users) MoveLocked(ctx context.Context) error {
 				u.log.Warn("the password of 'goddard console password' is not used", "reason", err)
 				x.Refused, err = err.Error(), nil
 			}
+		} else if x.Replaces != nil {
+			err = u.Directory.ReplacePassword(ctx, x.Replaces, p)
 		} else {
 			p.Limit = auth.Role(x.Role)
 			err = u.Directory.AddPassword(ctx, p)
@@ -202,9 +223,12 @@ func (u *Users) logins(name string, disabled bool) (list []User) {
 		stored, found := u.Directory.Find(p.User)
 		confined, roleThere := stored.Confinement()
 		stored.Role = cmp.Or(stored.Role, roleThere)
-		replaced := slices.ContainsFunc(pending, func(x fileUser) bool { return x.Name == p.User && (x.Reset || slices.Equal(x.Salt, p.Salt)) })
+		replaced := slices.ContainsFunc(pending, func(x fileUser) bool { return x.Name == p.User && (x.Reset || x.adds(p.Salt)) })
 		if !found || replaced || stored.Role == auth.NoRole || stored.Disabled && !disabled {
 			continue
+		}
+		if i := slices.IndexFunc(pending, func(x fileUser) bool { return x.Name == p.User && slices.Equal(x.Replaces, p.Salt) }); i >= 0 {
+			p.Salt, p.Hash, p.Changed = pending[i].Salt, pending[i].Hash, pending[i].Changed
 		}
 		if p.Limit != auth.NoRole && stored.Role.Includes(p.Limit) {
 			stored.Role = p.Limit
@@ -215,7 +239,9 @@ func (u *Users) logins(name string, disabled bool) (list []User) {
 		})
 	}
 	for _, x := range pending {
-		list = append(list, x.User)
+		if x.Replaces == nil {
+			list = append(list, x.User)
+		}
 	}
 	return list
 }

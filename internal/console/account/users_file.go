@@ -18,6 +18,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/sleep"
@@ -32,7 +33,14 @@ type fileUser struct {
 	Moved bool `json:"moved,omitempty"` // to the metadata. Only earlier releases still use the entry
 	// Refused is the reason why the user cannot log in with a password that was reset. The entry then counts as moved, and has no hash.
 	Refused string `json:"refused,omitempty"`
+	// Private is true for a first password that was generated with access control, and so is in no log.
+	Private bool `json:"private,omitempty"`
+	// Replaces is the salt of the password in the metadata whose place and rights this one takes.
+	Replaces []byte `json:"replaces,omitempty"`
 }
+
+// adds reports whether x is the password with a salt, and gives its own role while it is pending.
+func (x *fileUser) adds(salt []byte) bool { return x.Replaces == nil && slices.Equal(x.Salt, salt) }
 
 // LocalUsers reads and writes the file. Another process may replace it, see ResetPassword.
 type LocalUsers struct {
@@ -97,6 +105,23 @@ func AwaitReset(ctx context.Context, dir, name string) (accepted bool, err error
 
 // Generate adds a user with a generated password, which it returns.
 func (f *LocalUsers) Generate(name string, reset bool) (password string, err error) {
+	return f.generate(name, fileUser{Reset: reset})
+}
+
+// printed returns the password of the first start, if a log may have it.
+func (f *LocalUsers) printed() (fileUser, bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, x := range f.list {
+		if x.Name == auth.FirstUser && x.Rounds == GeneratedRounds && !x.Reset && !x.Private {
+			return x, true
+		}
+	}
+	return fileUser{}, false
+}
+
+// generate is Generate for an entry that lacks only its User.
+func (f *LocalUsers) generate(name string, entry fileUser) (password string, err error) {
 	password = newPassword()
 	u, err := WithPassword(name, password, GeneratedRounds)
 	if err != nil {
@@ -107,7 +132,8 @@ func (f *LocalUsers) Generate(name string, reset bool) (password string, err err
 		if i := slices.IndexFunc(list, func(x fileUser) bool { return x.Name == name }); i >= 0 {
 			u.Role, list = list[i].Role, slices.Delete(list, i, i+1)
 		}
-		list = append(list, fileUser{User: u, Reset: reset})
+		entry.User = u
+		list = append(list, entry)
 		slices.SortFunc(list, func(a, b fileUser) int { return cmp.Compare(a.Name, b.Name) }) // earlier releases search by name
 		return list
 	})

@@ -86,6 +86,10 @@ func (s *Site) Open(c *Config, deps Deps) error {
 		}
 	}
 	s.remote = mirror.Dial(c.NameServers, dial, c.Credentials)
+	isPlain := c.KeyFile == "" && c.TLS == tlsconfig.Client{}
+	if isPlain && c.Credentials.AccessKey != "" && deps.Key.TLS().PlainLogins() != tlsconfig.LoginsAllowed {
+		s.remote.EncryptUsers()
+	}
 	return nil
 }
 

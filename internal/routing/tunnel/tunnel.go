@@ -20,6 +20,7 @@ import (
 	"sync"
 	"syscall"
 
+	"github.com/goddard-mq/goddard/internal/transport/confidential"
 	"github.com/goddard-mq/goddard/internal/transport/identity"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -50,7 +51,11 @@ func NewClient(dial DialFunc, cfg remoting.Config, isNameServer func(addr string
 			if cfg.TLS != nil {
 				return (&tls.Dialer{Config: cfg.TLS}).DialContext(ctx, "tcp", addr)
 			}
-			return new(net.Dialer).DialContext(ctx, "tcp", addr)
+			conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+			if err != nil {
+				return nil, err
+			}
+			return confidential.Protect(ctx, conn)
 		}
 	}
 	c := &Client{dial: dial, isNameServer: isNameServer}

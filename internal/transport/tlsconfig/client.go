@@ -21,18 +21,24 @@ type Client struct {
 
 // Config reads the files. It returns nil without TLS. The certificate of the client is read again when it changes.
 func (c Client) Config() (*tls.Config, error) {
+	current, err := c.Watch()
+	if err != nil {
+		return nil, err
+	}
+	return current(), nil
+}
+
+// Watch is Config for a command that runs for long. Each call of the result returns a configuration with the current
+// authorities of the CA file, or nil without TLS.
+func (c Client) Watch() (current func() *tls.Config, err error) {
 	if c == (Client{}) {
-		return nil, nil
+		return func() *tls.Config { return nil }, nil
 	}
 	e, err := Open(Config{})
 	if err != nil {
 		return nil, err
 	}
-	current, err := e.watchClient(c, "")
-	if err != nil {
-		return nil, err
-	}
-	return current(), nil
+	return e.watchClient(c, "")
 }
 
 // DialFunc opens a connection.
@@ -48,9 +54,14 @@ func (e *Endpoint) ClientDialer(dial DialFunc, c Client, use string) (DialFunc, 
 	if err != nil {
 		return nil, err
 	}
+	return Following(dial, current), nil
+}
+
+// Following is like DialerOver, and calls current for the configuration of each connection.
+func Following(dial DialFunc, current func() *tls.Config) DialFunc {
 	return func(ctx context.Context, addr string) (net.Conn, error) {
 		return DialerOver(dial, current())(ctx, addr)
-	}, nil
+	}
 }
 
 // watchClient returns a function that makes a configuration from the current files of c.

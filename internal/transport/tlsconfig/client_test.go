@@ -11,6 +11,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/testcluster/testcert"
@@ -42,4 +43,18 @@ func TestClientDialerFollowsItsAuthorities(t *testing.T) {
 	if e.pairs["mirror"].get() == nil {
 		t.Error("the expiry of the client certificate is not watched")
 	}
+}
+
+func TestCommandsFollowTheirCAFile(t *testing.T) {
+	t.Parallel()
+	old, next := testcert.Authority(t), testcert.Authority(t)
+	synctest.Test(t, func(t *testing.T) {
+		file := write(t, "", must(os.ReadFile(old.CertFile)))
+		current := must(Client{CAFile: file}.Watch())
+		write(t, file, must(os.ReadFile(next.CertFile)))
+		time.Sleep(time.Second)
+		if !current().RootCAs.Equal(must(Client{CAFile: next.CertFile}.Config()).RootCAs) {
+			t.Error("the configuration has the old authorities")
+		}
+	})
 }

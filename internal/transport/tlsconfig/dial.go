@@ -11,15 +11,20 @@ import (
 	"fmt"
 	"net"
 
+	"github.com/goddard-mq/goddard/internal/transport/confidential"
 	"github.com/goddard-mq/goddard/internal/transport/nowait"
 )
 
 // Dials reports whether connections to other servers use TLS.
 func (e *Endpoint) Dials() bool { return e != nil && e.dials }
 
-// Secure starts TLS on a new connection to addr, if Dials reports that. If there is an error, it closes conn.
+// Secure starts TLS on a new connection to addr, if Dials reports that, or if the connection will carry secrets. If there
+// is an error, it closes conn.
 func (e *Endpoint) Secure(ctx context.Context, conn net.Conn, addr string) (net.Conn, error) {
-	if !e.Dials() {
+	if e == nil {
+		return confidential.Protect(ctx, conn)
+	}
+	if !e.dials && (e.PlainLogins() == LoginsAllowed || !confidential.NeedsTLS(ctx, conn)) {
 		return conn, nil
 	}
 	host, _, _ := net.SplitHostPort(addr)

@@ -139,6 +139,9 @@ func (e *Endpoint) Mode() Mode {
 	return e.mode
 }
 
+// PlainLogins returns the value of tls.server.allowPlainLogins. It is LoginsAllowed by default if TLS is disabled.
+func (e *Endpoint) PlainLogins() PlainLogins { return e.logins }
+
 // String describes what the ports accept.
 func (e *Endpoint) String() string {
 	text := map[Mode]string{Permissive: "optional", Enforcing: "required", Disabled: "disabled"}[e.Mode()]

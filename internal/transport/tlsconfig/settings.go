@@ -21,7 +21,8 @@ type Settings struct {
 	ServerCert string `rmq:"tls.server.certPath,fixed"`
 	ServerKey  string `rmq:"tls.server.keyPath,fixed"`
 	ServerPass string `rmq:"tls.server.keyPassword,fixed"`
-	Names      string `rmq:"tls.server.extraNames,fixed"` // Goddard's own
+	Names      string `rmq:"tls.server.extraNames,fixed"`       // Goddard's own
+	AllowPlain string `rmq:"tls.server.allowPlainLogins,fixed"` // Goddard's own
 
 	ClientAuth  string `rmq:"tls.server.need.client.auth,fixed"`
 	AuthClient  string `rmq:"tls.server.authClient,fixed"`
@@ -53,6 +54,16 @@ const (
 	Disabled   Mode = "disabled"   // only without TLS
 )
 
+// PlainLogins says whether passwords and secret keys may cross the network without TLS.
+type PlainLogins string
+
+// Values of tls.server.allowPlainLogins.
+const (
+	LoginsUnset   PlainLogins = "" // see package plainlogin
+	LoginsAllowed PlainLogins = "true"
+	LoginsRefused PlainLogins = "false"
+)
+
 // Values of tls.server.need.client.auth.
 const (
 	noCertificate       = "none"
@@ -71,6 +82,7 @@ const (
 // policy is what Settings ask for.
 type policy struct {
 	mode       Mode
+	logins     PlainLogins
 	clientAuth string
 	authClient bool
 	userFrom   string
@@ -96,6 +108,11 @@ func (s *Settings) policy() (policy, error) {
 		clientAuth: oneOf("tls.server.need.client.auth", s.ClientAuth, noCertificate, optionalCertificate, requiredCertificate),
 		userFrom:   oneOf("tls.server.userFrom", s.UserFrom, noUser, fromCommonName, fromDNSName, fromEmail),
 	}
+	if word(s.AllowPlain) != "" {
+		p.logins = PlainLogins(oneOf("tls.server.allowPlainLogins", s.AllowPlain, string(LoginsRefused), string(LoginsAllowed)))
+	} else if p.mode == Disabled {
+		p.logins = LoginsAllowed
+	}
 	// A setting that is left out must not undo the protection that another one asks for.
 	required := p.clientAuth == requiredCertificate
 	if required && word(s.Mode) == "" {
@@ -116,6 +133,8 @@ func (s *Settings) policy() (policy, error) {
 	switch {
 	case p.mode == Disabled && required:
 		faults = append(faults, errors.New("tls.server.need.client.auth=require needs TLS, but tls.server.mode is disabled"))
+	case p.mode == Disabled && p.logins == LoginsRefused:
+		faults = append(faults, errors.New("tls.server.allowPlainLogins=false needs TLS, but tls.server.mode is disabled"))
 	case p.userFrom != noUser && !(asks && p.authClient):
 		faults = append(faults, errors.New("tls.server.userFrom needs verified certificates: set tls.server.authClient=true, and "+
 			"tls.server.need.client.auth to optional or require"))
@@ -161,6 +180,7 @@ func (s *Settings) protections() []string {
 	add("tls.server.need.client.auth", s.ClientAuth, noCertificate, optionalCertificate)
 	add("tls.server.authClient", s.AuthClient, "false")
 	add("tls.server.userFrom", s.UserFrom, noUser)
+	add("tls.server.allowPlainLogins", s.AllowPlain, string(LoginsAllowed))
 	add("tls.enable", s.Enable, "false")
 	add("useTLS", s.UseTLS, "false")
 	return list

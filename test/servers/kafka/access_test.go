@@ -31,14 +31,20 @@ import (
 // secretKey is the secret key of all users, and the cluster key.
 const secretKey = "0123456789abcdef0123456789abcdef"
 
-// guarded starts a cluster with access control. Its administrator is root.
-func guarded(t *testing.T, args ...string) *site {
+// keyFile returns a new file with the cluster key.
+func keyFile(t *testing.T) string {
 	key := filepath.Join(t.TempDir(), "key")
 	if err := os.WriteFile(key, []byte(secretKey), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	return key
+}
+
+// guarded starts a cluster with access control, whose clients need no TLS. Its administrator is root.
+func guarded(t *testing.T, args ...string) *site {
+	args = append(args, "--set", "tls.server.allowPlainLogins=true")
 	root := `initAuthenticationUser={"username":"root","password":"` + secretKey + `"}`
-	s := cluster(t, append(args, "--auth", "--cluster-key-file", key, "--set", root)...)
+	s := cluster(t, append(args, "--auth", "--cluster-key-file", keyFile(t), "--set", root)...)
 	time.Sleep(2 * time.Second)
 	return s
 }
@@ -270,4 +276,36 @@ func testStalledClientsStopNobody(t *testing.T) {
 	s.produce(&kgo.Record{Topic: "t", Value: make([]byte, 900_000)})
 	s.read("t", 4)
 	testrun.Eventually(t, "stalled connections are closed", func() bool { return s.Servers[0].Printed("connection closed to free memory") })
+}
+
+func TestNewClusterTakesKeysOnlyWithTLS(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		root := `initAuthenticationUser={"username":"root","password":"` + secretKey + `"}`
+		s := cluster(t, "--auth", "--cluster-key-file", keyFile(t), "--set", root)
+		time.Sleep(2 * time.Second)
+		for version := range int16(2) {
+			w := s.dial(0)
+			resp := ask[*kmsg.SASLHandshakeResponse](w, &kmsg.SASLHandshakeRequest{Version: version, Mechanism: "PLAIN"})
+			wantCode(t, "a plain handshake", resp.ErrorCode, kerr.UnsupportedSaslMechanism)
+			if !strings.Contains(strings.Join(resp.SupportedMechanisms, ""), "SASL_SSL") {
+				t.Errorf("the refusal names no remedy: %q", resp.SupportedMechanisms)
+			}
+			w.wantClosed("after a plain handshake")
+		}
+		keys := &kmsg.SASLAuthenticateRequest{SASLAuthBytes: []byte("\x00root\x00" + secretKey)}
+		answer := ask[*kmsg.SASLAuthenticateResponse](s.dial(0), keys)
+		wantCode(t, "keys without a handshake", answer.ErrorCode, kerr.SaslAuthenticationFailed)
+
+		secured := wire{tls.Client(s.dial(0).Conn, &tls.Config{InsecureSkipVerify: true}), t}
+		wantCode(t, "a login with TLS", secured.logIn("root", secretKey), nil)
+	})
+}
+
+func TestClusterKeyWithoutAccessControl(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s := cluster(t, "--auth=off", "--cluster-key-file", keyFile(t))
+		s.run("topic create orders -q 1")
+		s.produce(&kgo.Record{Topic: "orders", Value: []byte("v")})
+		s.read("orders", 1)
+	})
 }

@@ -231,6 +231,14 @@ var causes = []cause{
 		o.single("namesrvAddr=" + o.nameServers)
 		o.Start("nameserver", "--auth=log")
 	}},
+	{findings.PlainLogins, findings.Notice, "a server reports that it accepts plain logins", "", func(o *outage) {
+		o.single()
+		report(o, protocol.GetFindings, func(_ string, r *map[string]any) { (*r)["plainLogins"] = true })
+	}},
+	{findings.PlainLogins, findings.Warning, "a server reports a plain login", "", func(o *outage) {
+		o.single()
+		report(o, protocol.GetFindings, func(_ string, r *map[string]any) { (*r)["plainClient"] = "10.7.2.1" })
+	}},
 	{findings.UpgradeOpen, findings.Notice, "a broker reports an earlier format", "", func(o *outage) {
 		o.single()
 		o.reportState(protocol.FinishedFormatKey, "9")

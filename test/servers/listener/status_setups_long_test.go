@@ -306,6 +306,7 @@ func TestConfinedUserSeesItsOwnHistory(t *testing.T) {
 		t.Setenv("GODDARD_ACCESS_KEY", user)
 		t.Setenv("GODDARD_SECRET_KEY", secret)
 	}
+	t.Setenv("GODDARD_TLS", "false") // The test edits the responses, so they must be plain.
 	actAs("root", secret)
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) }) // The timers of the servers must end.
@@ -373,6 +374,7 @@ func TestTeamGetsTheStatusOfItsGroups(t *testing.T) {
 		t.Setenv("GODDARD_ACCESS_KEY", user)
 		t.Setenv("GODDARD_SECRET_KEY", secret)
 	}
+	t.Setenv("GODDARD_TLS", "false") // The test edits the responses, so they must be plain.
 	actAs("root", secret)
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) }) // The timers of the servers must end.

@@ -100,7 +100,7 @@ func (s *session) metadata(ctx context.Context) ([]metadata.Entry, error) {
 		return ordered, err
 	}
 	var sent []sentEntry
-	resp, err := readPart(ctx, s.link.Call, protocol.ReadForMirrorHeader{Part: protocol.MirrorMetadata})
+	resp, err := readPart(ctx, s.f.d.Remote.forSecrets(s.link), protocol.ReadForMirrorHeader{Part: protocol.MirrorMetadata})
 	if err == nil {
 		err = javajson.Unmarshal(resp.Body, &sent)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/routing/route"
+	"github.com/goddard-mq/goddard/internal/transport/confidential"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/transport/response"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
@@ -32,6 +33,8 @@ type Remote struct {
 	names *route.NameServers
 	dial  func(context.Context, string) (net.Conn, error)
 	wire  remoting.Config
+	// secret, if set, fetches the users. See EncryptUsers.
+	secret *remoting.Client
 }
 
 // Dial returns the cluster with some name servers. It connects when it is used. The caller closes the Remote.
@@ -43,8 +46,40 @@ func Dial(nameServers []string, dial func(context.Context, string) (net.Conn, er
 	return r
 }
 
+// EncryptUsers makes a Remote with plain connections fetch the users, with their secret keys, on connections with TLS.
+// It is called before the first use.
+func (r *Remote) EncryptUsers() {
+	r.secret = remoting.NewClient(nil, func(ctx context.Context, addr string) (net.Conn, error) {
+		conn, err := r.dial(ctx, addr)
+		if err != nil {
+			return nil, err
+		}
+		return confidential.Protect(confidential.Require(ctx), conn)
+	}, r.wire)
+}
+
+// forSecrets returns a Call like that of a link, for requests whose responses have secret keys.
+func (r *Remote) forSecrets(link Link) Call {
+	if r.secret == nil {
+		return link.Call
+	}
+	return func(ctx context.Context, timeout time.Duration, req *remoting.Command) (*remoting.Command, error) {
+		resp, err := r.secret.Download(ctx, link.Addr, req, timeout)
+		if err == nil { // If the link is still open, the same run of the source has answered.
+			_, err = settingsOf(ctx, link.Call, link.Addr)
+		}
+		return resp, err
+	}
+}
+
 // Close closes the connections.
-func (r *Remote) Close() error { return r.Client.Close() }
+func (r *Remote) Close() error {
+	var err error
+	if r.secret != nil {
+		err = r.secret.Close()
+	}
+	return errors.Join(err, r.Client.Close())
+}
 
 // Master is the master of a broker group. Addr is "" if the group has none at present.
 type Master struct{ Cluster, Addr string }
