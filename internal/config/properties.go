@@ -46,10 +46,10 @@ var (
 	surrogatePair = regexp.MustCompile(`\\\\|\\u[dD][89abAB][[:xdigit:]]{2}\\u[dD][c-fC-F][[:xdigit:]]{2}`)
 )
 
-// normalize rewrites what the library does not read as Java does: a continued line that ends with CRLF or with the text,
-// a line without a key, and a surrogate pair. A line without a key would also leak the library's goroutine.
+// normalize rewrites what the library does not read as Java does: a continued line, a line without a key, and a
+// surrogate pair. A line without a key would also leak the library's goroutine.
 func normalize(text string) string {
-	text = emptyKey.ReplaceAllString(lineEnds.Replace(text)+"\n", `\$1`)
+	text = emptyKey.ReplaceAllString(joinContinued(lineEnds.Replace(text)+"\n"), `\$1`)
 	return surrogatePair.ReplaceAllStringFunc(text, func(match string) string {
 		if match == `\\` {
 			return match
@@ -58,6 +58,26 @@ func normalize(text string) string {
 		low, _ := strconv.ParseUint(match[8:], 16, 16)
 		return string(utf16.DecodeRune(rune(high), rune(low)))
 	})
+}
+
+// joinContinued joins each line that ends with an unescaped backslash to the next one. Empty lines follow the joined line,
+// so that errors name the same line numbers. The text must end with a line feed.
+func joinContinued(text string) string {
+	var out strings.Builder
+	joined := 0 // is the number of lines that the present one continues
+	for line := range strings.Lines(text) {
+		content := strings.TrimLeft(strings.TrimSuffix(line, "\n"), " \t\f")
+		start := strings.TrimPrefix(content, "\uFEFF")
+		comment := joined == 0 && (strings.HasPrefix(start, "#") || strings.HasPrefix(start, "!"))
+		if backslashes := len(content) - len(strings.TrimRight(content, `\`)); backslashes%2 == 1 && !comment {
+			out.WriteString(content[:len(content)-1])
+			joined++
+			continue
+		}
+		out.WriteString(content + strings.Repeat("\n", 1+joined))
+		joined = 0
+	}
+	return out.String() + strings.Repeat("\n", joined)
 }
 
 // FormatProperties returns settings as text for ParseProperties and java.util.Properties: one line key=value each, in

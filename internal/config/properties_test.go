@@ -28,6 +28,8 @@ func TestParseProperties(t *testing.T) {
 		{name: "a key without a value", text: "a\nb=\n", want: []Property{{"a", ""}, {"b", ""}}},
 		{name: "line ends of three systems", text: "a=1\r\nb=2\rc=3\n", want: []Property{{"a", "1"}, {"b", "2"}, {"c", "3"}}},
 		{name: "a value over three lines", text: "a=x,\\\n   y,\\\r\n\tz\nb=1", want: []Property{{"a", "x,y,z"}, {"b", "1"}}},
+		{name: "a key over two lines", text: "a\\\n  b=1\nc \\\n = 2", want: []Property{{"ab", "1"}, {"c", "2"}}},
+		{name: "a continued line may begin with =", text: "a\\\n=1", want: []Property{{"a", "1"}}},
 		{name: "two backslashes join nothing", text: "a=x\\\\\nb=y", want: []Property{{"a", `x\`}, {"b", "y"}}},
 		{name: "a comment cannot be continued", text: "# x\\\na=1", want: []Property{{"a", "1"}}},
 		{name: "a continued line may begin with #", text: "a=x\\\n#y", want: []Property{{"a", "x#y"}}},
