@@ -79,7 +79,12 @@ type Usage struct {
 	Available int64 // the unused space that users other than root can allocate
 	// Device tells file systems apart. Their sizes cannot, because two may be equal, and one may vary.
 	Device uint64
+	// Inodes is the number of files that the file system can have. It is 0 if there is no fixed number, as in btrfs.
+	Inodes, FreeInodes int64
 }
+
+// FewInodes reports whether the file system is about to have no inodes for new files.
+func (u Usage) FewInodes() bool { return u.FreeInodes < min(u.Inodes/10, 1000) }
 
 // Usable returns the sum of the used and the available space. Like df, it leaves out the space that is reserved for
 // root.

@@ -18,7 +18,7 @@ var ErrLocked = errors.New("locked by another process")
 
 type osFS struct{}
 
-func (osFS) MkdirAll(dir string) error                 { return os.MkdirAll(dir, 0o750) }
+func (osFS) MkdirAll(dir string) error                 { return nameInodes(OS, os.MkdirAll(dir, 0o750)) }
 func (osFS) ReadDir(dir string) ([]fs.DirEntry, error) { return os.ReadDir(dir) }
 func (osFS) Stat(name string) (fs.FileInfo, error)     { return os.Stat(name) }
 func (osFS) Remove(name string) error                  { return os.Remove(name) }

@@ -29,7 +29,7 @@ func (osFS) Open(name string, flag int) (File, error) {
 		return err
 	})
 	if err != nil {
-		return nil, &fs.PathError{Op: "open", Path: name, Err: err}
+		return nil, nameInodes(OS, &fs.PathError{Op: "open", Path: name, Err: err})
 	}
 	return &osFile{fd, name}, nil
 }

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"math"
 	"runtime"
 )
@@ -28,3 +29,6 @@ func LockedHere(string) bool { return false }
 
 // OpenFileLimit returns how many file descriptors the process may have, or math.MaxInt32 if no limit is known.
 func OpenFileLimit() int { return math.MaxInt32 }
+
+// AllocatedBytes returns the disk space that a file takes.
+func AllocatedBytes(info fs.FileInfo) int64 { return info.Size() }

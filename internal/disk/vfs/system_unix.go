@@ -43,7 +43,21 @@ func measureUsage(path string) (Usage, error) {
 
 func usageOf(st *unix.Statfs_t) Usage {
 	block := blockSize(st)
-	return Usage{Total: int64(st.Blocks) * block, Free: int64(st.Bfree) * block, Available: int64(st.Bavail) * block}
+	return Usage{
+		Total:      int64(st.Blocks) * block,
+		Free:       int64(st.Bfree) * block,
+		Available:  int64(st.Bavail) * block,
+		Inodes:     int64(min(st.Files, math.MaxInt64)),
+		FreeInodes: int64(min(st.Ffree, math.MaxInt64)),
+	}
+}
+
+// AllocatedBytes returns the disk space that a file takes, at most its size. It is less for a sparse or compressed file.
+func AllocatedBytes(info fs.FileInfo) int64 {
+	if st, ok := info.Sys().(*syscall.Stat_t); ok {
+		return min(st.Blocks*512, info.Size())
+	}
+	return info.Size()
 }
 
 // ownLocks holds the files that this process has locked. On macOS a lock belongs to the whole process: a second attempt

@@ -4,9 +4,13 @@
 package vfs
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"strconv"
+	"syscall"
 )
 
 // LevelVariable is an environment variable for tests. If it is a percentage, OS reports each file system as a disk of 1 TiB that is
@@ -26,4 +30,20 @@ func (osFS) Usage(path string) (Usage, error) {
 	const total = 1 << 40
 	free := total - total*percent/100
 	return Usage{Total: total, Free: free, Available: free, Device: measured.Device}, nil
+}
+
+// ErrNoInodes is wrapped, together with syscall.ENOSPC, by the error of creating a file on a file system without free inodes.
+var ErrNoInodes = errors.New("the file system has no free inodes: delete files that are not needed, see 'df -i'")
+
+// nameInodes adds ErrNoInodes to the error of creating a file or directory, if that is the cause. The operating system
+// reports it as a lack of space.
+func nameInodes(fsys FS, err error) error {
+	failed, ok := errors.AsType[*fs.PathError](err)
+	if !ok || !errors.Is(err, syscall.ENOSPC) {
+		return err
+	}
+	if u, usageErr := fsys.Usage(filepath.Dir(failed.Path)); usageErr != nil || !u.FewInodes() {
+		return err
+	}
+	return &fs.PathError{Op: failed.Op, Path: failed.Path, Err: fmt.Errorf("%w: %w", failed.Err, ErrNoInodes)}
 }

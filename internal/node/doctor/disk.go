@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
@@ -35,6 +36,8 @@ func (d *diagnosis) checkDisk() {
 	d.judgeDisk(dir, u, err)
 }
 
+const freeInodes = "delete files that are not needed, see 'df -i'"
+
 // judgeDisk adds the finding for the usage of the disk of a directory, or for the error of measuring it.
 func (d *diagnosis) judgeDisk(dir string, u vfs.Usage, err error) {
 	const check = "disk space"
@@ -48,6 +51,12 @@ func (d *diagnosis) judgeDisk(dir string, u vfs.Usage, err error) {
 	switch {
 	case used > float64(refuse):
 		d.add(check, Failure, remedy, "%s: messages are refused above %d %%", text, refuse)
+	case u.FewInodes():
+		level := Warning
+		if u.FreeInodes == 0 {
+			level = Failure
+		}
+		d.add(check, level, freeInodes, "%s, but only %d of %d inodes: each new file needs one", text, u.FreeInodes, u.Inodes)
 	case used > float64(min(expired, clean)):
 		d.add(check, Warning, remedy, "%s: messages are refused above %d %%", text, refuse)
 	case u.Available < 2*d.cfg.Broker.Store.LogFileBytes:
@@ -68,7 +77,11 @@ func (d *diagnosis) checkSync() {
 	dir := d.dataDir()
 	file, err := os.CreateTemp(dir, "doctor-")
 	if err != nil {
-		d.add(check, Failure, "give the user that runs the server write permission for the directory", "%v", err)
+		remedy := "give the user that runs the server write permission for the directory"
+		if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+			remedy = "free disk space or inodes, or raise the quota"
+		}
+		d.add(check, Failure, remedy, "%v", err)
 		return
 	}
 	defer func() {

@@ -136,6 +136,18 @@ func TestDiagnoseDiskSpace(t *testing.T) {
 	}
 }
 
+func TestDiagnoseInodes(t *testing.T) {
+	t.Parallel()
+	for free, want := range map[int64]Severity{0: Failure, 500: Warning, 5000: OK} {
+		cfg := doctorConfig(t)
+		d := diagnosis{cfg: &cfg}
+		d.judgeDisk("/data", vfs.Usage{Total: 100 << 30, Free: 89 << 30, Available: 89 << 30, Inodes: 1 << 20, FreeInodes: free}, nil)
+		if f := d.findings[0]; f.Severity != want || strings.Contains(f.Text, "inodes") == (want == OK) {
+			t.Errorf("%d free inodes: %+v", free, f)
+		}
+	}
+}
+
 func TestDiagnoseBackupSettingsThatStopTheStart(t *testing.T) {
 	t.Parallel()
 	cfg := doctorConfig(t)
