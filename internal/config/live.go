@@ -18,12 +18,15 @@ import (
 type Live[T any] struct {
 	running    atomic.Pointer[T]
 	configured atomic.Pointer[T]
-	mu         vsync.Mutex // one writer at a time; readers do not take it
+
+	mu       vsync.Mutex // one writer at a time; readers do not take it
+	plain    T           // is the running snapshot without the effect of override
+	override func(*T)    // may be nil
 }
 
 // NewLive returns a Live with a copy of v.
 func NewLive[T any](v T) *Live[T] {
-	l := new(Live[T])
+	l := &Live[T]{plain: v}
 	l.running.Store(&v)
 	l.configured.Store(&v)
 	return l
@@ -63,21 +66,38 @@ func (l *Live[T]) Set(key, value string) (known, changed bool, err error) {
 		return true, false, nil
 	}
 	if !readAtStart(&configured, key) {
-		running := *l.running.Load()
+		running := l.plain
 		if err := set(&running); err != nil {
 			return true, false, err
 		}
-		l.running.Store(&running)
+		l.runWithLocked(running)
 	}
 	l.configured.Store(&configured)
 	return true, true, nil
+}
+
+// Override gives a function the last word on the snapshot that the process uses, now and after each change. It replaces an
+// earlier function, and does not affect Configured. The function must not call l.
+func (l *Live[T]) Override(override func(running *T)) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.override = override
+	l.runWithLocked(l.plain)
+}
+
+func (l *Live[T]) runWithLocked(running T) {
+	l.plain = running
+	if l.override != nil {
+		l.override(&running)
+	}
+	l.running.Store(&running)
 }
 
 // Pending reports whether a changed value takes effect only after a restart.
 func (l *Live[T]) Pending(key string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	running, known := Get(l.running.Load(), key)
+	running, known := Get(&l.plain, key)
 	configured, _ := Get(l.configured.Load(), key)
 	return known && running != configured
 }
@@ -109,7 +129,7 @@ func validate(ptr any) error {
 func (l *Live[T]) Update(change func(next *T) error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	running, configured := *l.running.Load(), *l.configured.Load()
+	running, configured := l.plain, *l.configured.Load()
 	for _, next := range []*T{&running, &configured} {
 		if err := change(next); err != nil {
 			return err
@@ -118,7 +138,7 @@ func (l *Live[T]) Update(change func(next *T) error) error {
 			return err
 		}
 	}
-	l.running.Store(&running)
+	l.runWithLocked(running)
 	l.configured.Store(&configured)
 	return nil
 }

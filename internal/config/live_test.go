@@ -122,3 +122,19 @@ func TestLiveConcurrently(t *testing.T) {
 		t.Errorf("%d changes survived, want %d", got, writers*changes)
 	}
 }
+
+func TestLiveOverride(t *testing.T) {
+	t.Parallel()
+	l := NewLive(defaultTestBroker())
+	l.Override(func(running *testBroker) { running.Queues = max(running.Queues, 8) })
+	if _, _, err := l.Set("defaultTopicQueueNums", "4"); err != nil {
+		t.Fatal(err)
+	}
+	if l.Load().Queues != 8 || l.Configured().Queues != 4 || l.Pending("defaultTopicQueueNums") {
+		t.Errorf("runs with %d queues, and %d are configured", l.Load().Queues, l.Configured().Queues)
+	}
+	l.Override(nil)
+	if l.Load().Queues != 4 {
+		t.Errorf("runs with %d queues after the override", l.Load().Queues)
+	}
+}
