@@ -88,3 +88,10 @@ func awaitReopening(ctx context.Context, reopened <-chan struct{}, ports ...net.
 
 // DiskWait returns how long the broker has been waiting for one operation on its log, or 0.
 func (s *Server) DiskWait() time.Duration { return s.Broker().store.Disk().Stuck() }
+
+// AwaitsRestart reports whether the log refuses messages until a restart, and its disk can be written again. After a failure
+// of the log, it writes a test file, and blocks while the disk hangs.
+func (s *Server) AwaitsRestart() bool {
+	disk := s.Broker().store.Disk()
+	return disk.Failed() != nil && disk.TestWrite() == nil
+}

@@ -112,7 +112,13 @@ func (l *Liveness) healthier(now time.Time, g *Group, a, b *Replica) bool {
 	//
 	// Equal ratings can hide a nearly full disk, because health.Judge never rates half or more of the servers as
 	// impaired. For example, if two of three servers lack space, at least one of those two is still rated healthy.
-	return health.LacksRoom(&l.contactOf(now, g, b).Health) && health.HasRoom(&l.contactOf(now, g, a).Health)
+	//
+	// A broker that cannot free space is worse than any that can, because only a master makes room for its group.
+	reportA, reportB := &l.contactOf(now, g, a).Health, &l.contactOf(now, g, b).Health
+	if reportA.CannotFree != reportB.CannotFree {
+		return reportB.CannotFree
+	}
+	return health.LacksRoom(reportB) && health.HasRoom(reportA)
 }
 
 // preferable reports whether broker a would be a better master than broker b. The healthier broker is better. If both

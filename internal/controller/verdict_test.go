@@ -111,6 +111,25 @@ func TestMasterMovesToTheDiskWithRoom(t *testing.T) {
 	}
 }
 
+func TestMasterLeavesADiskThatKeepsDeletedFiles(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		cannotFree []int64
+		master     int64
+	}{{[]int64{1}, 2}, {[]int64{1, 2}, 3}, {[]int64{1, 2, 3}, 1}, {[]int64{2}, 1}} {
+		j := newJudging(t, 1)
+		for _, beat := range j.beats {
+			beat.Health.DiskPercent = 86
+		}
+		for _, id := range c.cannotFree {
+			j.beats[id].Health.CannotFree = true
+		}
+		if n := j.pass(time.Minute, nil); n > 1 || j.g.Master != c.master {
+			t.Errorf("brokers %v cannot free space: %d switches to master %d", c.cannotFree, n, j.g.Master)
+		}
+	}
+}
+
 func TestElectionPrefersHealthUnlessMessagesWouldBeLost(t *testing.T) {
 	t.Parallel()
 	for lease, want := range map[bool]int64{false: 3, true: 2} {

@@ -9,7 +9,8 @@
 //
 // A node has three health checks:
 //
-//   - /healthz (live) fails only if a disk has hung for so long that the process should be started elsewhere.
+//   - /healthz (live) fails only if a disk has hung for so long that the process should be started elsewhere, or if
+//     a log has failed and its disk works again.
 //   - /servingz (serving) fails if a load balancer should send no clients to this server. A full disk does not fail
 //     this check, because the server can still deliver messages.
 //   - /readyz (ready) succeeds if each role works without restriction.

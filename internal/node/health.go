@@ -125,9 +125,9 @@ func isHealthCheck(path string) bool {
 	return path == "/healthz" || path == "/readyz" || path == "/servingz"
 }
 
-// serveLive answers 200, or 503 if a disk has hung for so long that the process should be started elsewhere.
+// serveLive answers 200, or 503 if the process should be started again.
 func (h *health) serveLive(w http.ResponseWriter, _ *http.Request) {
-	if err := h.disk.hangs(unhealthyAfterHang); err != nil {
+	if err := h.disk.needsRestart(); err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}

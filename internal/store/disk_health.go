@@ -4,7 +4,10 @@
 package store
 
 import (
+	"crypto/rand"
 	"errors"
+	"os"
+	"path/filepath"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -24,6 +27,8 @@ type DiskHealth struct {
 	UsedPercent, LimitPercent int
 	// WantedBegin is the physical offset at which the log should begin because the disk is too full, or 0.
 	WantedBegin int64
+	// CannotFree is true if the disk is above LimitPercent, and removing files frees no space on it.
+	CannotFree bool
 }
 
 // Disk reports the health and the free space of the disks of a store.
@@ -49,11 +54,31 @@ func (d *Disk) Probe() DiskHealth {
 		FailedReads: d.handles.FailedReads(), NoDescriptors: errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE),
 		UsedPercent: max(retention.UsedPercent(log), retention.UsedPercent(queues)), LimitPercent: limit,
 		WantedBegin: d.cleaner.WantedBegin(),
+		CannotFree:  d.cleaner.CannotFree(),
 	}
 }
 
 // Failed returns the I/O error after which the log accepts nothing until it is opened again, or nil. Its last records may not be on disk.
 func (d *Disk) Failed() error { return d.log.Err() }
+
+// testWriteBytes is larger than the usual chunk of a thin volume, so that a test needs space that the volume has not mapped.
+const testWriteBytes = 1 << 20
+
+// TestWrite writes, syncs and removes a file beside the newest file of the log. It blocks while the disk hangs.
+func (d *Disk) TestWrite() error {
+	fsys := d.handles.FS()
+	path := filepath.Join(filepath.Dir(d.log.Files().Path(d.log.Max())), ".write-test")
+	f, err := fsys.Open(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC)
+	if err != nil {
+		return err
+	}
+	data := make([]byte, testWriteBytes)
+	_, _ = rand.Read(data) // It never fails. Random bytes cannot be compressed.
+	if _, err = f.WriteAt(data, 0); err == nil {
+		err = f.Datasync()
+	}
+	return errors.Join(err, f.Close(), fsys.Remove(path))
+}
 
 // Stuck returns how long the current write, sync or probe of the log has taken so far, or 0 if there is none.
 func (d *Disk) Stuck() time.Duration {

@@ -6,6 +6,7 @@ package store
 import (
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 )
 
@@ -32,6 +33,10 @@ type Info struct {
 	MayLackTail bool
 	// KeepsRoom is true if retention can keep room on the disk by removing consumed messages.
 	KeepsRoom bool
+	// CannotFree is true if the disk is too full, and removing files frees no space on it.
+	CannotFree bool
+	// FewInodes is the usage of a disk that is about to run out of inodes, or nil.
+	FewInodes *vfs.Usage
 }
 
 var _ = [1]int{}[13-commitlog.PutBuckets]
@@ -71,6 +76,7 @@ func (s *Store) Info() Info {
 	}
 	i.MayLackTail = s.mayLackTail
 	i.KeepsRoom = s.cleaner.KeepsRoom()
+	i.CannotFree = s.cleaner.CannotFree()
 	i.Flushed, _ = log.Flushed()
 	s.dispatched.mu.Lock()
 	i.DispatchBehind = max(i.Confirm-s.dispatched.end, 0)
@@ -87,6 +93,11 @@ func (s *Store) Info() Info {
 	}
 	if queueDisk != nil {
 		i.QueueDiskUsedRatio = queueDisk.Ratio()
+	}
+	for _, disk := range []*vfs.Usage{queueDisk, logDisk} {
+		if disk != nil && disk.FewInodes() {
+			i.FewInodes = disk
+		}
 	}
 	i.DiskFullIn = -1
 	if d, ok := s.cleaner.DiskFullIn(); ok {

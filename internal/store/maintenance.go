@@ -28,6 +28,7 @@ func (s *Store) maintain(ctx context.Context) {
 		case <-tick.C:
 			tick.Reset(sleep.UntilBeat(maintenanceInterval))
 		}
+		s.cleaner.Removals().Commit()
 		s.cleaner.MeasureDisks()
 		s.log.Retry()
 		if time.Since(lastMinute) >= time.Minute {

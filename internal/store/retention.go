@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"sync/atomic"
 
+	"github.com/goddard-mq/goddard/internal/disk/reclaim"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
@@ -50,6 +51,9 @@ func (s *Store) LogBytes() (log, derived int64) { return s.cleaner.LogBytes() }
 
 // UsedPercent returns the disk usage that retention compares with its levels.
 func (s *Store) UsedPercent() int { return s.cleaner.UsedPercent() }
+
+// Removals returns the watch that finds out whether removed files free space.
+func (s *Store) Removals() *reclaim.Watch { return s.cleaner.Removals() }
 
 // LogDisk returns the last measured usage of the disk of the log, or nil.
 func (s *Store) LogDisk() *vfs.Usage {

@@ -21,6 +21,7 @@ type disk struct {
 func (j *judgement) disks() {
 	for _, d := range j.sharedDisks() {
 		j.diskUsage(d)
+		j.diskFaults(d)
 	}
 	for _, r := range j.Reports {
 		if r.SmallDisk != "" {
@@ -56,16 +57,37 @@ func (f *Facts) sharedDisks() (disks []disk) {
 	return disks
 }
 
+func (j *judgement) ownerOf(d disk) string {
+	if len(d.brokers) > 1 {
+		return j.Say("server %s", d.server)
+	}
+	return j.Say("broker %s", j.Node(d.brokers[0].Title()))
+}
+
+// diskFaults adds a disk that keeps deleted files, or has few inodes left.
+func (j *judgement) diskFaults(d disk) {
+	reporting := func(key string) int {
+		return slices.IndexFunc(d.brokers, func(n *clusteradmin.NodeInfo) bool { return n.Table[key] != "" })
+	}
+	addr := d.brokers[0].Addr
+	if reporting(protocol.CannotFreeKey) >= 0 {
+		j.add(SpaceNotFreed, Error, OfBroker, addr, describeCluster,
+			j.Say("Something keeps deleted files on the disk of %s, so old messages stay and the disk fills up. Delete the snapshots of the file system, or end the program that has the files open.", j.ownerOf(d)))
+	}
+	if i := reporting(protocol.FewInodesKey); i >= 0 {
+		j.add(FewInodes, Warning, OfBroker, addr, "doctor",
+			j.Say("The disk of %s has %d free inodes. Without one, sends fail with \"no space left on device\". Delete files of other programs.",
+				j.ownerOf(d), int64(d.brokers[i].Number(protocol.FewInodesKey))))
+	}
+}
+
 // sameDisk is how much two measurements of one disk may differ.
 const sameDisk = 0.02
 
 // diskUsage adds a disk that is nearly full. That needs no person while retention keeps room by removing consumed messages.
 func (j *judgement) diskUsage(d disk) {
 	first := d.brokers[0]
-	owner := j.Say("broker %s", j.Node(first.Title()))
-	if len(d.brokers) > 1 {
-		owner = j.Say("server %s", d.server)
-	}
+	owner := j.ownerOf(d)
 	var used, data float64
 	var keepsRoom bool
 	for _, n := range d.brokers {

@@ -36,6 +36,9 @@ const (
 	TopicRefused   Kind = "topic_refused"
 	DiskFull       Kind = "disk_full"
 	DiskTooSmall   Kind = "disk_too_small"
+	SpaceNotFreed  Kind = "space_not_freed"
+	FewInodes      Kind = "few_inodes"
+	LimitKept      Kind = "limit_not_applied"
 	TierLate       Kind = "tier_late"
 	BackupFailed   Kind = "backup_failed"
 	BackupLate     Kind = "backup_late"
@@ -61,6 +64,7 @@ const (
 func Kinds() []Kind {
 	kinds := []Kind{
 		SendsClosed, BackupFailed,
+		SpaceNotFreed, FewInodes, LimitKept,
 		NotChecked, NoMajority, NoLeader, NoMaster, ServerDown, ServerImpaired, NameClash, ReplicaBehind, Incomplete,
 		SendsRefused, SendsFailed, TopicRefused, DiskFull, DiskTooSmall, TierLate, BackupLate, MirrorStopped, MirrorConflict,
 		MirrorBehind, Certificate, Unprotected, UpgradeOpen, Undecided, NoMembers, NoProgress, DeadLetters, GroupStopped,

@@ -23,6 +23,7 @@ func (j *judgement) upkeep() {
 			j.add(BackupLate, Warning, OfCluster, b.URL, "backup status", j.Say("The backups to %s are late.", b.URL))
 		}
 	}
+	j.keptLimits()
 	j.unconfirmedOwners()
 	j.certificates()
 	j.openServers()
@@ -62,6 +63,19 @@ func (j *judgement) openServers() {
 	} else if slices.ContainsFunc(reports, func(r Report) bool { return r.Open }) {
 		j.add(OpenToNetwork, Notice, OfCluster, j.clusterName(), "doctor",
 			j.Say("With --auth=off, whoever reaches the servers can read and delete everything."))
+	}
+}
+
+// keptLimits adds the brokers that do not apply a lower limit in their settings.
+func (j *judgement) keptLimits() {
+	for i := range j.Nodes {
+		n := &j.Nodes[i]
+		if kept := n.Table[protocol.KeptLimitsKey]; kept != "" {
+			command := n.Table[protocol.KeptCommandKey]
+			j.add(LimitKept, Warning, OfBroker, n.Addr, command,
+				j.Say("Broker %s does not apply a lower limit in its settings, and keeps %s. Correct the settings, or run 'goddard %s'.",
+					j.Node(n.Title()), kept, command))
+		}
 	}
 }
 

@@ -24,6 +24,8 @@ var (
 		"(pendingAppendBytes)")
 	// ErrSlavesBusy is returned if too many messages wait for the confirmation of followers. See Release.Wait.
 	ErrSlavesBusy = errors.New("the slaves are too slow: too many messages wait for their confirmation")
+	// errBroken begins the refusal after Log.fail.
+	errBroken = errors.New("a write or sync has failed, so repair the disk and restart the server")
 	// ErrSuspended is a temporary failure: the disk is full, or there is no file descriptor, memory or permission for a
 	// new file. No message was lost. The log accepts records again after Log.Retry has succeeded.
 	ErrSuspended = errors.New("messages are refused until the log can be written again")
@@ -267,6 +269,7 @@ func (l *Log) fail(err error) {
 		l.cfg.Logger.Error("commit log refuses messages until restart: a write or sync failed, and it is not known "+
 			"what the disk has", "err", err)
 	}
+	err = fmt.Errorf("%w: %w", errBroken, err)
 	l.mu.Lock()
 	if l.refusal == nil || errors.Is(l.refusal, ErrSuspended) {
 		l.refusal = err

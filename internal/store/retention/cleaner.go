@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/disk/reclaim"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/events"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
@@ -108,6 +109,9 @@ type Cleaner struct {
 	timeline atomic.Pointer[[]fileTime]
 	// removedEarly is the end of the last log file that this process has removed for lack of space.
 	removedEarly atomic.Int64
+	// removals finds out whether removed files free space. lastRemoval is when a log file was last removed, or nil.
+	removals    *reclaim.Watch
+	lastRemoval atomic.Pointer[time.Time]
 
 	clockMu vsync.Mutex // guards clock
 	clock   ageClock
@@ -139,6 +143,7 @@ func New(o Options, log Log, queues Queues) *Cleaner {
 		o:           o,
 		log:         log,
 		queues:      queues,
+		removals:    reclaim.New(o.FS, log.Files().FileSize()),
 		times:       make(map[int64]int64),
 		expiredEnds: make(map[time.Duration]timeOffset),
 		logged:      make(map[string]time.Duration),
@@ -210,6 +215,7 @@ func (c *Cleaner) Clean(ctx context.Context) {
 	c.removeExpiredQueueFiles(ctx)
 	c.usedAfterRound = c.usedPercent()
 	c.noteCrowding()
+	c.noteVainRemovals()
 	if r.removed && c.o.Cleaned != nil {
 		c.o.Cleaned()
 	}
@@ -289,7 +295,8 @@ func (r *round) removeLogFiles(ctx context.Context) {
 		}
 		oldStarts := startsOf(c.queues.All())
 		path := c.log.Files().Path(starts[0])
-		err := c.log.RemoveFirst()
+		err := c.removals.Remove(ctx, []string{path}, c.log.RemoveFirst)
+		c.lastRemoval.Store(new(time.Now()))
 		c.endMove()
 		r.reportRemoved(oldStarts, why)
 		if err != nil {
@@ -375,10 +382,14 @@ func (r *round) lackOfSpace(fileEnd int64) Cause {
 	switch {
 	case r.tooLarge():
 		return r.checkEarlyRemoval(fileEnd, CauseSize)
+	case !c.mayGainSpace(): // The disks of the replicas are not affected.
 	// As with a size limit, the master does not wait to hand over its role, because its disk is not full yet.
 	case r.cfg.CleanForcibly && c.o.Segments != nil && c.o.Segments.Urgent(fileEnd) && r.moves() && r.mayRemoveEarly(fileEnd, CauseSize):
 		return CauseDisk
 	case r.cfg.CleanForcibly && c.usedPercent() > clean && c.stillAbove(clean):
+		if c.awaitsSpace(clean) {
+			break
+		}
 		if c.cleaningHelps(clean) {
 			// The hold comes last, so that it also applies at a replica that has become the master in between.
 			if r.checkEarlyRemoval(fileEnd, CauseDisk) == "" || r.keptOnFullDisk(fileEnd) {

@@ -68,6 +68,7 @@ func (c *Cleaner) MeasureDisks() {
 		d.queues.Store(&u)
 	}
 	cfg := c.o.Config()
+	c.observeRemovals(cfg)
 	_, clean, refuse := cfg.DiskLevels()
 	used := c.usedPercent()
 	d.mu.Lock()
@@ -105,7 +106,8 @@ func (c *Cleaner) Pressed() bool {
 func (c *Cleaner) KeepsRoom() bool {
 	cfg := c.o.Config()
 	_, clean, refuse := cfg.DiskLevels()
-	return cfg.HoldUnread && cfg.CleanForcibly && clean < refuse && c.usedPercent() <= refuse && !c.disks.crowded.Load()
+	helps := !c.disks.crowded.Load() && !c.CannotFree()
+	return cfg.HoldUnread && cfg.CleanForcibly && clean < refuse && c.usedPercent() <= refuse && helps
 }
 
 // noteCrowding renews disks.crowded at the end of a round.
@@ -135,6 +137,9 @@ func (c *Cleaner) fullError(used int) error {
 		text += fmt.Sprintf(", until the usage is down to %d %%", clean)
 	case cfg.HoldUnread && used > stateLevel:
 		text += fmt.Sprintf(", and above %d %% also the progress of consumers, so free or add disk space first", stateLevel)
+	}
+	if c.CannotFree() {
+		return fmt.Errorf("%s; %w", text, errKeepsDeleted)
 	}
 	if kept := c.keepReason.Load(); kept != nil && *kept != nil {
 		return fmt.Errorf("%s; old log files cannot be removed: %w", text, *kept)

@@ -26,7 +26,7 @@ func (r *round) keptAfterExpiry(fileEnd int64) bool {
 		return false
 	}
 	expired, clean, refuse := r.cfg.DiskLevels()
-	if level := min(expired, clean, refuse); r.c.usedPercent() > level && r.c.stillAbove(level) {
+	if level := min(expired, clean, refuse); r.c.usedPercent() > level && r.c.stillAbove(level) && r.c.mayGainSpace() {
 		return false
 	}
 	return hold.Wants(fileEnd)

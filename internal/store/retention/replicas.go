@@ -19,8 +19,11 @@ const removalStep = 2
 func (c *Cleaner) WantedBegin() int64 {
 	cfg := c.o.Config()
 	_, clean, _ := cfg.DiskLevels()
-	if !cfg.CleanForcibly || !c.cleaningHelps(clean) {
+	if !cfg.CleanForcibly || !c.cleaningHelps(clean) || !c.mayGainSpace() || c.awaitsSpace(clean) {
 		return 0
+	}
+	if c.CannotFree() { // One file is enough for a trial.
+		return c.log.Min() + c.log.Files().FileSize()
 	}
 	return c.BeyondSpace(0, max(clean, c.usedPercent()-removalStep))
 }

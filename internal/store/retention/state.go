@@ -27,6 +27,8 @@ type state struct {
 	TopicStarts map[string]int64 `json:"floors"`          // by topic: see Queues.SetTopicStart
 	// RemovedFiles has the times of some log files that are gone, in the order of the log. See expiry.go.
 	RemovedFiles []removedFile `json:"removedFiles,omitempty"`
+	// RemovedInVain is reclaim.State.Vain while the disk keeps deleted files, and otherwise 0.
+	RemovedInVain int64 `json:"removedInVain,omitempty"`
 }
 
 // jumpState is a clockJump in ms.
@@ -76,6 +78,9 @@ func (c *Cleaner) Load() {
 		return
 	}
 	c.state = st
+	if st.RemovedInVain > 0 {
+		c.removals.Restore(st.RemovedInVain, c.o.LogDirs())
+	}
 	for topic, start := range st.TopicStarts {
 		c.queues.SetTopicStart(topic, start)
 	}
@@ -148,6 +153,7 @@ func (c *Cleaner) save(starts map[string]int64) error {
 	}
 	now := c.clock.steady
 	c.clockMu.Unlock()
+	st.RemovedInVain = vainToSave(c.removals.State())
 	maps.Copy(st.TopicStarts, starts)
 	logMin := c.log.Min()
 	maps.DeleteFunc(st.TopicStarts, func(_ string, start int64) bool { return start <= logMin })

@@ -21,6 +21,8 @@ type HealthReport struct {
 	// WantedBegin is the physical offset at which the broker's log should begin to free disk space. It is 0 if the disk
 	// has room, or if removing log files would not help.
 	WantedBegin int64 `header:"wantedBegin,omitempty"`
+	// CannotFree is set if the disk is above its limit, and removing files frees no space on it.
+	CannotFree bool `header:"cannotFree,omitempty"`
 
 	ClockOffsetMillis int64 `header:"clockOffsetMillis,omitempty"` // ahead of most other servers; 0 while the clocks agree
 

@@ -54,6 +54,19 @@ const (
 // KeepsRoomKey is present in the state of a broker while retention can keep room on its disk by removing consumed messages.
 const KeepsRoomKey = "retentionKeepsRoom"
 
+// CannotFreeKey is present in the state of a broker while its disk is too full, and removing files frees no space on it.
+const CannotFreeKey = "diskKeepsDeletedFiles"
+
+// FewInodesKey names, in the state of a broker, the number of free inodes of its disk. It is absent while there are enough.
+const FewInodesKey = "fewFreeInodes"
+
+// These names are in the state of a broker while it keeps old values in force, because its settings would remove unread
+// messages.
+const (
+	KeptLimitsKey  = "keptLimits"        // has the old values, and what the new ones would cost
+	KeptCommandKey = "keptLimitsCommand" // has the arguments of the command that forces the new values
+)
+
 // KVTable is a body with a table of names and values, such as runtime info or the key-value settings of a name server.
 type KVTable struct {
 	Table map[string]string `json:"table"`

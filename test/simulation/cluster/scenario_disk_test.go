@@ -9,12 +9,16 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
+	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/admin/findings"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
@@ -63,6 +67,41 @@ func TestDiskOfAnIdleServerHangs(t *testing.T) {
 		w.sleep(time.Second)
 		w.expectStatus(s, "/healthz", http.StatusOK)
 		w.expectStatus(s, "/readyz", http.StatusOK)
+	})
+}
+
+// A thin volume is full for a while. The restart is asked for only when it would help.
+func TestFailedSyncFailsTheLivenessProbe(t *testing.T) {
+	scenario(t, "single,http", func(w *world) {
+		s := w.servers()[0]
+		orders := w.createTopic(topic{name: "orders"})
+		p, err := client.NewProducer(w.clientOptions())
+		w.must(err)
+		defer func() { _ = p.Close() }()
+		s.Disk.FailWrites(func(op faultfs.Op) error {
+			if op.Syncs() && strings.Contains(op.Path, "commitlog") {
+				return syscall.ENOSPC
+			}
+			return nil
+		})
+		if w.plain(orders)(w.ctx, p, nil) == nil {
+			w.failf("a send succeeds without a sync")
+		}
+		for range 3 {
+			w.expectStatus(s, "/healthz", http.StatusOK)
+			w.sleep(10 * time.Second)
+		}
+		if refused := findings.Of(w.status(), findings.SendsRefused); len(refused) != 1 || !strings.Contains(refused[0].Cause, "restart") {
+			w.failf("the findings are %+v", w.status())
+		}
+		s.Disk.FailWrites(nil)
+		w.expectStatus(s, "/healthz", http.StatusOK) // This request starts the test write.
+		w.sleep(10 * time.Second)
+		w.expectStatus(s, "/healthz", http.StatusServiceUnavailable)
+		s.kill()
+		s.start()
+		w.eventually("sends go on", func() error { return w.plain(orders)(w.ctx, p, nil) })
+		w.expectStatus(s, "/healthz", http.StatusOK)
 	})
 }
 

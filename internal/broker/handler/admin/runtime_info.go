@@ -113,6 +113,12 @@ func (h *RuntimeHandler) Serve(x *remoting.Exchange) (*remoting.Command, error) 
 		if info.KeepsRoom {
 			t.text(protocol.KeepsRoomKey, "true")
 		}
+		if info.CannotFree {
+			t.text(protocol.CannotFreeKey, "true")
+		}
+		if info.FewInodes != nil {
+			t.number(protocol.FewInodesKey, info.FewInodes.FreeInodes)
+		}
 		t.text(usage.Key, usage.Encode(h.Memory))
 		usage.ReportProcess(t.number)
 		t.text(protocol.GoddardVersionKey, h.Version)

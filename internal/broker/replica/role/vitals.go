@@ -79,6 +79,7 @@ func (f *failover) measure(ctx context.Context) error {
 		r.DiskPercent = int64(disk.UsedPercent)
 		r.DiskLimitPercent = int64(disk.LimitPercent)
 		r.WantedBegin = disk.WantedBegin
+		r.CannotFree = disk.CannotFree
 		r.Incomplete = len(f.state.Lacks()) > 0
 		f.vitals.lacksTables.Store(f.state.Unapplied() != nil)
 		f.vitals.cpu.AddTo(&r, time.Now())

@@ -9,6 +9,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/goddard-mq/goddard/internal/disk/reclaim"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
@@ -40,6 +41,8 @@ type Claim struct {
 	// that disk is too full.
 	Away, Overflow int64
 	Backlogs       []Backlog
+	// Removals says which of the broker's removed files still take space.
+	Removals reclaim.State
 }
 
 // Shares says how much of each backlog may stay, in bytes. Each field can be Unlimited.
@@ -79,15 +82,24 @@ const (
 //
 // Backlogs may fill five sixths of the space below refusePercent that other data leave. By default, that is 75 % of a
 // disk that has no other data. The rest is for moves, and for the topics whose groups keep up.
+//
+// No backlog shrinks while the disk keeps deleted files.
 func Judge(claims []Claim, disk vfs.Usage, refusePercent int, refusing bool) Verdict {
+	disk = uncompressed(disk, claims)
 	used := disk.Total - disk.Free
 	other := used
+	keepsDeleted := false
 	var v Verdict
 	var backlogs []Backlog
 	var away, overflow, wanted int64
 	firmByTopic := map[string]int64{}
 	for _, c := range claims {
 		other -= c.Bytes - c.Indexes
+		if c.Removals.KeepsDeleted {
+			keepsDeleted = true
+		} else { // Otherwise each removal would lower the limit, and so cause the next one.
+			other -= c.Removals.Pending + c.Removals.Vain
+		}
 		away += c.Away
 		overflow = max(overflow, c.Overflow)
 		backlogs = append(backlogs, c.Backlogs...)
@@ -107,6 +119,10 @@ func Judge(claims []Claim, disk vfs.Usage, refusePercent int, refusing bool) Ver
 	// Spare messages must not bring the disk near a refusal, so they may get only a fifth of smallRoom.
 	left := full/9*8 - max(other, 0) - (v.Firm - away)
 	v.Shares = divide(backlogs, v.Limit-v.Firm, smallRoom, min(max(left, smallRoom/5), smallRoom))
+	if keepsDeleted {
+		v.SpareCap = Unlimited
+		v.OptionalCap = Unlimited
+	}
 
 	threshold := func(bytes int64) int64 {
 		if refusing {
@@ -121,6 +137,27 @@ func Judge(claims []Claim, disk vfs.Usage, refusePercent int, refusing bool) Ver
 		v.Refused = withoutSmallest(firmByTopic, smallRoom)
 	}
 	return v
+}
+
+// compressedRatio is by how much the claims must exceed the used space of a disk to show that it compresses. A smaller
+// excess can come from a claim that is a round old.
+const compressedRatio = 1.25
+
+// uncompressed returns the usage of a disk in the bytes of the claims, which are larger if the file system compresses.
+func uncompressed(disk vfs.Usage, claims []Claim) vfs.Usage {
+	var claimed int64
+	for _, c := range claims {
+		claimed += c.Bytes - c.Indexes
+	}
+	used := disk.Total - disk.Free
+	if used <= 0 || float64(claimed) < compressedRatio*float64(used) {
+		return disk
+	}
+	ratio := min(float64(claimed)/float64(used), math.MaxInt64/4/float64(disk.Total))
+	for _, bytes := range []*int64{&disk.Total, &disk.Free, &disk.Available} {
+		*bytes = int64(float64(*bytes) * ratio)
+	}
+	return disk
 }
 
 // divide gives out the room that the firm parts leave. It serves the parts in this order: small optional ones, small spare

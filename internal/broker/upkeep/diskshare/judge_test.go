@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/disk/reclaim"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
@@ -189,4 +190,28 @@ func TestOneBrokerCopiesToADiskAtATime(t *testing.T) {
 			t.Error("the turn has not ended")
 		}
 	})
+}
+
+func TestNothingIsGivenUpForSpaceThatIsNotGained(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		what     string
+		used     int64
+		bytes    int64 // of the broker, whose optional backlog is ten percent smaller
+		removals reclaim.State
+		shrinks  bool
+	}{
+		{what: "other data have grown", used: 94, bytes: 50, shrinks: true},
+		{what: "the space of removed files may still come", used: 94, bytes: 50, removals: reclaim.State{Pending: 10 * percent}},
+		{what: "one removal has freed nothing", used: 94, bytes: 50, removals: reclaim.State{Vain: 10 * percent}},
+		{what: "the disk keeps deleted files", used: 94, bytes: 50, removals: reclaim.State{Vain: percent, KeepsDeleted: true}},
+		{what: "the file system compresses to a third", used: 76, bytes: 3 * 76},
+	} {
+		own := claim(c.bytes, optionalOf("a", c.bytes-10))
+		neighbour := Claim{Removals: c.removals}
+		v := Judge([]Claim{own, neighbour}, diskAt(c.used), 90, false)
+		if shrinks := v.OptionalCap != Unlimited; shrinks != c.shrinks {
+			t.Errorf("%s: got %+v", c.what, v)
+		}
+	}
 }

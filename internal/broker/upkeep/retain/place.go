@@ -124,7 +124,7 @@ func (s *Segments) isAway(at *place, g *segment) bool {
 
 // claim returns what this broker has on the disk of its log.
 func (s *Segments) claim(round *retention.Round, at *place, backlogs []diskshare.Backlog) diskshare.Claim {
-	claim := diskshare.Claim{Disk: at.log, Backlogs: backlogs}
+	claim := diskshare.Claim{Disk: at.log, Backlogs: backlogs, Removals: s.store.Load().Removals().State()}
 	for _, g := range s.shelf.all() {
 		if s.isAway(at, g) {
 			claim.Away += g.recordBytes

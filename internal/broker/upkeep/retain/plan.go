@@ -135,7 +135,7 @@ func (p *plan) fitMove() error {
 	cfg := &p.s.d.Config().Retention
 	_, clean, _ := cfg.DiskLevels()
 	pressed := retention.UsedPercent(&at.log) > clean || p.round.ReplicasFull || p.s.exceeds(p.round, cfg.ReservedBytes)
-	if missing := p.sizes.ToCopy() - room; missing > 0 && pressed && cfg.CleanForcibly {
+	if missing := p.sizes.ToCopy() - room; missing > 0 && pressed && cfg.CleanForcibly && !p.s.keepsDeleted() {
 		p.sizes.MakeRoom(missing)
 	}
 	if needed := p.sizes.ToCopy(); needed > room {

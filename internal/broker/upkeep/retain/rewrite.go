@@ -116,8 +116,11 @@ func (s *Segments) freeSpace(ctx context.Context, round *retention.Round) error 
 	if err := s.flush(); err != nil && !vfs.Exhausted(err) {
 		return err
 	}
-	if err := s.retire(unused); err != nil {
+	if err := s.reclaim(ctx, unused); err != nil {
 		return err
+	}
+	if s.keepsDeleted() { // A rewrite would only take more space.
+		wasteful = slices.DeleteFunc(wasteful, func(n *needed) bool { return !n.faulty })
 	}
 	return s.rewriteAll(ctx, round, wasteful)
 }
@@ -150,6 +153,18 @@ func (s *Segments) retire(old []*segment) error {
 	}
 	return s.shelf.remove(old)
 }
+
+// reclaim is like retire, and has the store watch whether that frees space.
+func (s *Segments) reclaim(ctx context.Context, old []*segment) error {
+	var paths []string
+	for _, g := range old {
+		paths = append(paths, g.path)
+	}
+	return s.store.Load().Removals().Remove(ctx, paths, func() error { return s.retire(old) })
+}
+
+// keepsDeleted reports whether removing files frees no space on the disk.
+func (s *Segments) keepsDeleted() bool { return s.store.Load().Removals().State().KeepsDeleted }
 
 // rewriteAll rewrites segments in batches, each of which makes about one new segment.
 func (s *Segments) rewriteAll(ctx context.Context, round *retention.Round, list []*needed) error {
@@ -205,5 +220,5 @@ func (s *Segments) rewrite(ctx context.Context, batch []*needed) (err error) {
 	}
 	s.shelf.replace(old, added)
 	added = nil
-	return s.retire(old)
+	return s.reclaim(ctx, old)
 }
