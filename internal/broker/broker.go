@@ -228,10 +228,11 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.openFormat,
 		b.followSettings,
 		b.inheritSettings,
-		b.openLimitDelay,
+		b.keepLimits,
 		b.createClientTables,
 		b.openTables, // must run before openStore, because log recovery needs to know which topics exist
 		b.openLearnt,
+		b.shareKeptLimits,
 		b.createRegistrar,
 		b.createIsolation,
 		b.addLocalTables,
@@ -408,7 +409,8 @@ func (b *Broker) createServers(_ context.Context, d *Deps) error {
 		Sharing:      b.sharing,
 		Inherited:    b.inherited,
 		Guard:        b.losses.guard,
-		Delay:        b.losses.delay,
+		Limits:       b.losses.keeper,
+		Pinned:       d.Pinned,
 		Config:       b.cfg,
 		Gate:         b.Gate(),
 		Logger:       b.log,
@@ -468,6 +470,9 @@ func (b *Broker) connectionConfig(d *Deps) remoting.Config {
 
 // Config returns the current settings. The caller must not modify them.
 func (b *Broker) Config() *Config { return b.cfg.Load() }
+
+// GivenConfig is like Config, but has the lower limits that the broker does not apply to its data.
+func (b *Broker) GivenConfig() Config { return b.cfg.Plain() }
 
 // Serve accepts connections on the main port and on the fast port, which may be nil. It returns nil after Shutdown.
 //

@@ -186,6 +186,7 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 
 			Refused:      b.holds.Refused,
 			IsNewMaster:  b.holds.IsNewMaster,
+			Limits:       b.losses.keeper,
 			Lost:         b.lost,
 			Provenance:   b.provenance,
 			Transactions: b.transactions,
@@ -219,7 +220,7 @@ func (b *Broker) applySettings(keys []string) error {
 	b.role.SettingsChanged()
 	b.upgrade.Wake()
 	b.inherited.Changed(keys)
-	b.losses.delay.Changed()
+	b.losses.keeper.Changed()
 	return b.shares.ConfigureStore()
 }
 

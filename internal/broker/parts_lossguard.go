@@ -7,7 +7,9 @@ package broker
 
 import (
 	"context"
+	"maps"
 	"slices"
+	"strconv"
 
 	"github.com/goddard-mq/goddard/internal/broker/handler/admin"
 	"github.com/goddard-mq/goddard/internal/broker/state"
@@ -17,33 +19,68 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// retentionTime is the setting that ends the hold of expired messages when an operator sets it.
-const retentionTime = "fileReservedTime"
-
 // losses holds the parts of package lossguard.
 type losses struct {
 	guard  *lossguard.Guard
 	queues *lossguard.Queues
-	delay  *lossguard.Delay
-	// timeInConfiguration is true if the broker's flags, environment or file set retentionTime.
+	keeper *lossguard.Keeper
+	// decidedAtStart has the keys of the settings that the cluster has changed while the broker did not run.
+	decidedAtStart []string
+	// timeInConfiguration is true if the broker's flags, environment or file set lossguard.RetentionTime.
 	timeInConfiguration bool
 }
 
 func (b *Broker) refusesLoss() bool { return b.cfg.Load().Loss.Refuse }
 
-// openLimitDelay reads the storage limits of the last run, with which the store may have to be opened.
-func (b *Broker) openLimitDelay(_ context.Context, d *Deps) error {
-	b.losses.timeInConfiguration = slices.Contains(slices.Concat(d.Pinned, d.InFile), retentionTime)
-	b.losses.delay = lossguard.OpenDelay(lossguard.DelayDeps{
+// keepLimits enforces the limits of the last run, with which the store may have to be opened.
+func (b *Broker) keepLimits(_ context.Context, d *Deps) error {
+	b.losses.timeInConfiguration = slices.Contains(slices.Concat(d.Pinned, d.InFile), lossguard.RetentionTime)
+	b.losses.keeper = lossguard.OpenKeeper(lossguard.KeeperDeps{
 		Logger:  b.log,
 		FS:      d.FS,
 		Root:    b.cfg.Load().Store.Root,
 		Refuses: b.refusesLoss,
-		Limits:  func() lossguard.Limits { return b.cfg.Load().Limits(b.inherited.Chosen(retentionTime)) },
-		Apply:   b.shares.ConfigureStore,
-	})
-	b.shares.AdjustRetention(b.losses.delay.Raise)
+		Configured: func() lossguard.Settings {
+			values := b.cfg.Configured().LimitSettings()
+			values[lossguard.TimeChosen] = strconv.FormatBool(b.inherited.Chosen(lossguard.RetentionTime))
+			return values
+		},
+		Enforce: b.enforceLimits,
+		LimitsWith: func(least lossguard.Settings) lossguard.Limits {
+			c := b.cfg.Plain()
+			c.RaiseLimits(least)
+			return c.Limits(b.inherited.Chosen(lossguard.RetentionTime) && least[lossguard.TimeChosen] != "false")
+		},
+	}, b.losses.decidedAtStart)
 	return nil
+}
+
+// enforceLimits implements lossguard.KeeperDeps.Enforce.
+func (b *Broker) enforceLimits(least lossguard.Settings) {
+	before := b.cfg.Load().LimitSettings()
+	b.cfg.Override(func(c *Config) {
+		if c.Loss.Refuse {
+			c.RaiseLimits(least)
+		}
+	})
+	if maps.Equal(before, b.cfg.Load().LimitSettings()) {
+		return
+	}
+	b.inherited.Changed(lossguard.Keys())
+	if err := b.shares.ConfigureStore(); err != nil {
+		b.log.Error("cannot apply the storage limits", "err", err)
+	}
+}
+
+// shareKeptLimits lets the limits that a master keeps in force reach its replicas.
+func (b *Broker) shareKeptLimits(context.Context, *Deps) error {
+	b.state.Add(b.losses.keeper.Component(b.learnt))
+	return nil
+}
+
+// timeChosen reports whether the operator has set lossguard.RetentionTime, and that is in force.
+func (b *Broker) timeChosen() bool {
+	return b.inherited.Chosen(lossguard.RetentionTime) && b.losses.keeper.TimeMayBeChosen()
 }
 
 // createClosingQueues creates the part that removes queues when they are consumed.
@@ -62,7 +99,6 @@ func (b *Broker) createClosingQueues(context.Context, *Deps) error {
 
 // createLossGuard creates the part that checks changes.
 func (b *Broker) createLossGuard(_ context.Context, d *Deps) error {
-	b.losses.delay.Begin(b.store.LogEnd() == 0)
 	b.losses.guard = lossguard.New(lossguard.Deps{
 		Logger:          b.log,
 		Broker:          b.cfg.Load().Identity.Name,
@@ -70,7 +106,7 @@ func (b *Broker) createLossGuard(_ context.Context, d *Deps) error {
 		Topics:          b.topics,
 		Groups:          b.groups,
 		Offsets:         b.offsets,
-		Delay:           b.losses.delay,
+		Limits:          func() lossguard.Limits { return b.cfg.Load().Limits(b.timeChosen()) },
 		Segments:        b.tier.Segments,
 		Refuses:         b.refusesLoss,
 		Preview:         b.previewLimits,
@@ -88,6 +124,7 @@ func (b *Broker) createLossGuard(_ context.Context, d *Deps) error {
 			Route:    b.fetchRoute,
 		},
 	})
+	b.losses.keeper.Begin(b.losses.guard, b.store.LogEnd() == 0)
 	return nil
 }
 
@@ -123,9 +160,9 @@ func (b *Broker) previewLimits(set map[string]string, unset []string) (lossguard
 	return next.Limits(timeChosen), nil
 }
 
-// previewSettings returns the settings after a change, and whether the operator has then set retentionTime.
+// previewSettings returns the settings after a change, and whether the operator has then set lossguard.RetentionTime.
 func (b *Broker) previewSettings(set map[string]string, unset []string) (next *Config, timeChosen bool, err error) {
-	timeChosen = b.inherited.Chosen(retentionTime)
+	timeChosen = b.timeChosen()
 	var values []config.KV
 	if len(unset) > 0 {
 		values, err = b.sharing.Settings.Original(unset)
@@ -141,9 +178,9 @@ func (b *Broker) previewSettings(set map[string]string, unset []string) (next *C
 		_, _, err := trial.Set(kv.Key, kv.Value)
 		return err
 	})
-	if _, given := set[retentionTime]; given && !slices.Contains(invalid, retentionTime) {
+	if _, given := set[lossguard.RetentionTime]; given && !slices.Contains(invalid, lossguard.RetentionTime) {
 		timeChosen = true
-	} else if slices.Contains(unset, retentionTime) {
+	} else if slices.Contains(unset, lossguard.RetentionTime) {
 		timeChosen = b.losses.timeInConfiguration
 	}
 	return trial.Load(), timeChosen, nil

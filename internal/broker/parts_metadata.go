@@ -33,7 +33,13 @@ func (b *Broker) inheritSettings(ctx context.Context, d *Deps) error {
 		Logger: b.log, FS: d.FS, Root: cfg.Store.Root, Config: b.cfg, Defaults: new(DefaultConfig()),
 		Chosen: slices.Concat(d.Pinned, d.InFile), Reopened: d.reopened != nil, Decides: cfg.Identity.Role != brokerconfig.Slave,
 		Unset: b.unsetAtStart,
-		Apply: b.applySettings, Mirrors: b.mirrors, Leads: func() bool { return b.state.Leads() },
+		Apply: func(keys []string) error {
+			if !b.state.Leads() { // The values come from the master, which shows those that it has accepted.
+				b.losses.keeper.Accept(keys)
+			}
+			return b.applySettings(keys)
+		},
+		Mirrors: b.mirrors, Leads: func() bool { return b.state.Leads() },
 		Announce: func(kind string) {
 			b.state.OptionalRecorder(kind)(nil)
 			b.store.Commit()
@@ -110,6 +116,7 @@ func (b *Broker) followSettings(_ context.Context, d *Deps) error {
 	})}
 	err := b.sharing.Settings.Follow(func(changes []config.KV) []string {
 		return admin.SetEach(changes, func(kv config.KV) error {
+			b.losses.decidedAtStart = append(b.losses.decidedAtStart, kv.Key)
 			return b.cfg.Update(func(c *Config) error {
 				_, err := config.Set(c, kv.Key, kv.Value)
 				return err

@@ -137,8 +137,7 @@ func (b *Broker) createHolds(context.Context, *Deps) error {
 		Readers:         b.readers,
 		FileBytes:       b.cfg.Load().Store.LogFileBytes,
 		Config:          func() *store.RetentionConfig { return &b.cfg.Load().Store.Retention },
-		EarlierTime:     b.losses.delay.Time,
-		RetentionChosen: func() bool { return b.inherited.Chosen("fileReservedTime") },
+		RetentionChosen: b.timeChosen,
 		Private:         b.gate.Guard != nil,
 	})
 	b.state.Add(b.holds.Component())
@@ -193,11 +192,7 @@ func (b *Broker) openSegments(_ context.Context, d *Deps) (err error) {
 		Logger: b.log,
 		FS:     d.FS,
 		Root:   cfg.Store.Root,
-		Config: func() *store.Config {
-			c := b.cfg.Load().Store
-			b.losses.delay.Raise(&c.Retention)
-			return &c
-		},
+		Config: func() *store.Config { return &b.cfg.Load().Store },
 		SegmentBytes: func() int64 {
 			return min(max(b.shares.Load().Tier.ObjectBytes, leastSegmentBytes), cfg.Store.LogFileBytes)
 		},

@@ -41,7 +41,7 @@ func (b *Broker) Run(ctx context.Context) error {
 		b.warnOfEarlyNamespaces,
 		b.scrubber.Run,
 		func(ctx context.Context) error { return b.scrubber.Watch(ctx, b.deleted) },
-		b.losses.delay.Run,
+		b.losses.keeper.Run,
 		b.reopenForSettings,
 		func(ctx context.Context) error { return b.sharing.Settings.Run(ctx, b.settings.SetShared) },
 	)

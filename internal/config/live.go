@@ -85,6 +85,13 @@ func (l *Live[T]) Override(override func(running *T)) {
 	l.runWithLocked(l.plain)
 }
 
+// Plain returns the snapshot that the process would use without Override.
+func (l *Live[T]) Plain() T {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.plain
+}
+
 func (l *Live[T]) runWithLocked(running T) {
 	l.plain = running
 	if l.override != nil {

@@ -76,7 +76,7 @@ func (n *node) startBrokers(ctx context.Context) error {
 		if err := n.startBroker(ctx, RoleBroker, cfg, n.ports.broker, nil); err != nil {
 			return err
 		}
-		*cfg = *n.brokers[0].Config()
+		*cfg = n.brokers[0].Broker().GivenConfig()
 	} else {
 		n.ports.broker.close()
 		n.health.remove(RoleBroker)

@@ -71,7 +71,11 @@ func (j *judgement) keptLimits() {
 	for i := range j.Nodes {
 		n := &j.Nodes[i]
 		if kept := n.Table[protocol.KeptLimitsKey]; kept != "" {
-			command := n.Table[protocol.KeptCommandKey]
+			target := n.Addr // The limit of a slave must not become that of its master.
+			if n.ID == protocol.MasterID {
+				target = n.Name
+			}
+			command := n.Table[protocol.KeptCommandKey] + " --broker " + target + " --force"
 			j.add(LimitKept, Warning, OfBroker, n.Addr, command,
 				j.Say("Broker %s does not apply a lower limit in its settings, and keeps %s. Correct the settings, or run 'goddard %s'.",
 					j.Node(n.Title()), kept, command))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/lossguard"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/retain"
+	"github.com/goddard-mq/goddard/internal/config"
 )
 
 // Limits returns the limits beyond which a broker with these settings removes unread messages. timeChosen is true if the
@@ -40,6 +41,24 @@ func (c *Config) Limits(timeChosen bool) lossguard.Limits {
 		l.Undecided = min(l.Undecided, l.Checks)
 	}
 	return l
+}
+
+// LimitSettings returns the values of the settings that can lower a limit.
+func (c *Config) LimitSettings() lossguard.Settings {
+	values := lossguard.Settings{}
+	for _, key := range lossguard.Keys() {
+		values[key], _ = config.Get(c, key)
+	}
+	return values
+}
+
+// RaiseLimits gives each setting its value in least, if that keeps more messages.
+func (c *Config) RaiseLimits(least lossguard.Settings) {
+	for key, value := range c.LimitSettings() {
+		if lossguard.KeepsMore(key, least[key], value) {
+			_, _ = config.Set(c, key, least[key]) // An invalid value changes nothing.
+		}
+	}
 }
 
 // regularChecks is the number of checks after which a broker without transactionCheckMax asks less often.

@@ -26,9 +26,8 @@ type Shares struct {
 	Part *budget.Part
 	last atomic.Pointer[reducedConfig]
 
-	mu     vsync.Mutex
-	store  *store.Store                 // nil unless it is open
-	adjust func(*store.RetentionConfig) // may be nil
+	mu    vsync.Mutex
+	store *store.Store // nil unless it is open
 }
 
 // reducedConfig is the result of shares.Load for some settings and a budget.Part.Limit.
@@ -89,30 +88,11 @@ func (s *Shares) ConfigureStore() error {
 	if s.store == nil {
 		return nil
 	}
-	return s.store.Reconfigure(s.storeConfigLocked())
-}
-
-// AdjustRetention sets a function that has the last word on the retention settings of the store.
-func (s *Shares) AdjustRetention(adjust func(*store.RetentionConfig)) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.adjust = adjust
+	return s.store.Reconfigure(s.StoreConfig())
 }
 
 // StoreConfig returns the settings with which the store must run now.
-func (s *Shares) StoreConfig() store.Config {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.storeConfigLocked()
-}
-
-func (s *Shares) storeConfigLocked() store.Config {
-	c := s.Load().Store
-	if s.adjust != nil {
-		s.adjust(&c.Retention)
-	}
-	return c
-}
+func (s *Shares) StoreConfig() store.Config { return s.Load().Store }
 
 // Close returns the broker's share to the memory budget.
 func (s *Shares) Close() {

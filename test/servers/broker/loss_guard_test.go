@@ -232,22 +232,51 @@ func testLimitLoweredAtStartWaits(t *testing.T) {
 		return now > first
 	}
 	first := fill()
-	for range 2 { // a restart does not shorten the delay
+	for range 2 {
 		restart(500)
-		if removesAfter(9*time.Minute, first) || !strings.Contains(r.log.String(), "takes effect in ten minutes") {
+		if removesAfter(30*time.Minute, first) || !strings.Contains(r.log.String(), "a lower limit in the settings is not applied") {
 			t.Fatal("the lower limit does not wait with a warning")
 		}
 	}
+	state := r.success(protocol.GetBrokerRuntimeInfo, ext{"extended": true})
+	if want := "config set fileReservedBytes=500"; !strings.Contains(string(state.Body), want) {
+		t.Errorf("the broker's state lacks %q", want)
+	}
+	if shown := r.success(protocol.GetBrokerConfig, nil); !strings.Contains(string(shown.Body), "fileReservedBytes=0\n") {
+		t.Error("the broker does not show the limit that is in force")
+	}
 	r.success(protocol.UpdateBrokerConfig, nil, text("traceOn=false")...)
 	r.wantRefusal(r.call(protocol.UpdateBrokerConfig, nil, text("fileReservedBytes=500")...))
-	if !removesAfter(2*time.Minute, first) {
-		t.Fatal("the lower limit has no effect after ten minutes")
+	if removesAfter(time.Minute, first) {
+		t.Fatal("a refused change applies the lower limit")
 	}
-
-	restart(400)
-	first = fill()
-	r.success(protocol.UpdateBrokerConfig, forced, text("fileReservedBytes=400")...)
+	r.success(protocol.UpdateBrokerConfig, forced, text("fileReservedBytes=500")...)
 	if !removesAfter(time.Minute, first) {
-		t.Error("a forced change does not end the delay")
+		t.Error("a forced change does not apply the lower limit")
+	}
+	restart(500)
+	if first = fill(); !removesAfter(time.Minute, first) {
+		t.Error("a restart takes the forced change back")
+	}
+}
+
+func TestChangeThatAFlagWouldUndo(t *testing.T) {
+	t.Parallel()
+	r := startWith(t, testConfig(t, refusingLoss), func(d *broker.Deps) { d.Pinned = []string{"fileReservedTime", "traceOn"} })
+	const undone = "sets fileReservedTime=72 again at the next start"
+	r.wantRefusal(r.call(protocol.UpdateBrokerConfig, nil, text("fileReservedTime=30d")...), undone)
+	for _, row := range []struct {
+		setting string
+		fields  ext
+		warning string
+	}{
+		{"fileReservedTime=3d", nil, ""},
+		{"fileReservedTime=30d", forced, undone},
+		{"traceOn=false", nil, "sets traceOn=true again at the next start"},
+	} {
+		remark := r.success(protocol.UpdateBrokerConfig, row.fields, text(row.setting)...).Remark
+		if !strings.Contains(remark, row.warning) || (row.warning == "" && remark != "") {
+			t.Errorf("%s: the remark is %q", row.setting, remark)
+		}
 	}
 }

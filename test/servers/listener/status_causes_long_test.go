@@ -153,6 +153,18 @@ var causes = []cause{
 		o.single("mappedFileSizeCommitLog=1073741824")
 		o.Servers[0].Disk.Fill(1<<30, 20)
 	}},
+	{findings.SpaceNotFreed, findings.Error, "a broker reports that its disk keeps deleted files", "", func(o *outage) {
+		o.single()
+		o.reportState(protocol.CannotFreeKey, "true")
+	}},
+	{findings.FewInodes, findings.Warning, "a broker reports that it has no free inodes", "", func(o *outage) {
+		o.single()
+		o.reportState(protocol.FewInodesKey, "0")
+	}},
+	{findings.LimitKept, findings.Warning, "a broker reports a limit that it does not apply", "", func(o *outage) {
+		o.single()
+		o.reportState(protocol.KeptLimitsKey, "fileReservedTime=72")
+	}},
 	{findings.Unconfirmed, findings.Warning, "a broker with a tiered store reports a new address", "", func(o *outage) {
 		o.single("tieredStoreURL=s3://bucket/tier")
 		o.reportState(protocol.UnconfirmedKey, "1")

@@ -27,6 +27,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/replica/role"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/table/stats"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/lossguard"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/lost"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/tier"
 	"github.com/goddard-mq/goddard/internal/budget"
@@ -59,6 +60,7 @@ type RuntimeHandler struct {
 	Version string // of Goddard
 	Access  string // see protocol.AccessControlKey
 
+	Limits       *lossguard.Keeper
 	Lost         *lost.Ledger
 	Provenance   *provenance.Keeper
 	Transactions *transaction.Manager
@@ -161,8 +163,13 @@ func (h *RuntimeHandler) Serve(x *remoting.Exchange) (*remoting.Command, error) 
 	return handler.JSON(protocol.KVTable{Table: t}), nil
 }
 
-// addFaults adds the lost messages, a doubt about the store's identity, and the transactions that nobody can be asked about.
+// addFaults adds the limits that are not applied, the lost messages, a doubt about the store's identity, and the transactions
+// that nobody can be asked about.
 func (h *RuntimeHandler) addFaults(t table) {
+	if kept := h.Limits.Kept(); kept != nil {
+		t.text(protocol.KeptLimitsKey, kept.Text)
+		t.text(protocol.KeptCommandKey, kept.Command)
+	}
 	if recent := h.Lost.Recent(); len(recent) > 0 {
 		t.text(protocol.LostKey, string(javajson.Marshal(recent, javajson.Standard)))
 	}

@@ -53,8 +53,10 @@ type SettingsHandler struct {
 	Registered func(ctx context.Context)
 	Sharing    *Sharing
 	Guard      *lossguard.Guard
-	Delay      *lossguard.Delay
+	Limits     *lossguard.Keeper
 	Inherited  *datasettings.Settings[brokerconfig.Config]
+	// Pinned has the keys of the settings that were given as flags or environment variables.
+	Pinned []string
 
 	mu      vsync.Mutex // held during an update; guards the rest
 	unsaved config.Unsaved
@@ -88,7 +90,8 @@ func (h *SettingsHandler) Get(x *remoting.Exchange) (*remoting.Command, error) {
 	version := h.Version
 	h.mu.Unlock()
 	shown := *h.Config.Configured()
-	shown.Identity = shown.Identity.ForClients() // a tool reads back what it has set
+	shown.Identity = shown.Identity.ForClients()       // a tool reads back what it has set
+	shown.RaiseLimits(h.Config.Load().LimitSettings()) // Replicas must not inherit a limit that is not applied here.
 	settings := config.List(&shown)
 	if h.Gate.Guard != nil { // without access control, scripts can read secrets as in earlier releases
 		for i, kv := range settings {
@@ -138,6 +141,7 @@ func (h *SettingsHandler) Update(x *remoting.Exchange) (*remoting.Command, error
 		executeDecided: func() (*remoting.Command, error) { return h.execute(x, properties, true) },
 	}
 	request := settingsRequest(values, consentOf(x))
+	_, request.Undone = h.undoneAtStart(values)
 	return h.serveGuarded(x, change, request, always(request))
 }
 
@@ -212,6 +216,8 @@ func (h *SettingsHandler) execute(x *remoting.Exchange, properties []config.Prop
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	u := h.setLocked(properties, x.Conn.RemoteAddr())
+	undone, _ := h.undoneAtStart(u.changed)
+	u.warnings = append(u.warnings, undone...)
 	if len(u.changed) == 0 {
 		return &remoting.Command{Code: protocol.Success, Remark: u.remark()}, nil
 	}
@@ -232,7 +238,7 @@ func (h *SettingsHandler) execute(x *remoting.Exchange, properties []config.Prop
 	byHand := h.RegisteredID() != protocol.MasterID && h.Config.Configured().Identity.Role != brokerconfig.Slave
 	if h.ApplyRole() {
 		if byHand {
-			u.warning = promotedByHand
+			u.warnings = []string{promotedByHand}
 			h.Logger.Warn(promotedByHand)
 		}
 		u.restart = slices.DeleteFunc(u.restart, func(key string) bool { return key == "brokerRole" || key == "brokerId" })
@@ -258,10 +264,10 @@ func (h *SettingsHandler) Change(changes []config.KV, from string) error {
 
 // settingsUpdate is the result of an update.
 type settingsUpdate struct {
-	changed []config.KV
-	restart []string // keys of changed settings that take effect after a restart
-	invalid []string // errors
-	warning string
+	changed  []config.KV
+	restart  []string // keys of changed settings that take effect after a restart
+	invalid  []string // errors
+	warnings []string
 }
 
 func (u *settingsUpdate) keys() []string {
@@ -274,18 +280,18 @@ func (u *settingsUpdate) keys() []string {
 
 // remark returns the remark of the response.
 func (u *settingsUpdate) remark() string {
-	return protocol.SettingsRemark(u.invalid, u.restart, u.warning)
+	return protocol.SettingsRemark(u.invalid, u.restart, strings.Join(u.warnings, ", and "))
 }
 
 func (h *SettingsHandler) setLocked(properties []config.Property, addr string) (u settingsUpdate) {
-	accepted := protocol.ProposedChange{Settings: map[string]string{}}
+	var accepted []string
 	for _, p := range properties {
 		if config.IsHidden(p.Key, p.Value) { // a tool has sent back what it has read
 			continue
 		}
 		known, changed, err := h.Config.Set(p.Key, p.Value)
 		if err == nil {
-			accepted.Settings[p.Key] = p.Value
+			accepted = append(accepted, p.Key)
 		}
 		switch {
 		case err != nil:
@@ -304,19 +310,47 @@ func (h *SettingsHandler) setLocked(properties []config.Property, addr string) (
 			u.restart = append(u.restart, p.Key)
 		}
 	}
-	h.Delay.Accept(&accepted)
-	u.warning = h.unusedOf(accepted.Settings)
+	h.Limits.Accept(accepted)
+	u.warnings = h.unusedOf(accepted)
 	return u
 }
 
-// unusedOf returns why some of the settings have no effect, or another value than they say. It is "" if none has.
-func (h *SettingsHandler) unusedOf(settings map[string]string) string {
+// unusedOf returns why some of the settings have no effect, or another value than they say.
+func (h *SettingsHandler) unusedOf(keys []string) []string {
 	var reasons []string
 	for key, why := range h.Config.Configured().Unused() {
-		if _, isSet := settings[key]; isSet {
+		if slices.Contains(keys, key) {
 			reasons = append(reasons, key+" "+why)
 		}
 	}
 	slices.Sort(reasons)
-	return strings.Join(reasons, ", and ")
+	return reasons
+}
+
+// undoneAtStart returns a text for each of some new values that a flag or a variable replaces at the next start. lowered has
+// those of the limits that then get lower.
+func (h *SettingsHandler) undoneAtStart(values []config.KV) (all, lowered []string) {
+	for _, kv := range values {
+		if !slices.Contains(h.Pinned, kv.Key) {
+			continue
+		}
+		original, err := h.Sharing.Settings.Original([]string{kv.Key})
+		if err != nil || len(original) == 0 {
+			all = append(all, "a flag or variable of the server replaces "+kv.Key+" at the next start")
+			continue
+		}
+		trial := *h.Config.Configured()
+		_, err = config.Set(&trial, kv.Key, kv.Value)
+		value, _ := config.Get(&trial, kv.Key)
+		if err != nil || value == original[0].Value {
+			continue
+		}
+		text := fmt.Sprintf("a flag or variable of the server sets %s=%s again at the next start, so change it there too",
+			kv.Key, config.Shown(kv.Key, original[0].Value))
+		all = append(all, text)
+		if lossguard.KeepsMore(kv.Key, value, original[0].Value) {
+			lowered = append(lowered, text)
+		}
+	}
+	return all, lowered
 }

@@ -275,7 +275,7 @@ func (s *Settings[T]) Changed(keys []string) {
 // Chosen reports whether an operator has set a setting: for this broker, or to another value than the default for a
 // master from which this broker has inherited it.
 func (s *Settings[T]) Chosen(key string) bool {
-	value, _ := config.Get(s.d.Config.Load(), key)
+	value, _ := config.Get(s.d.Config.Configured(), key)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.own[key] || value != s.defaults[key]

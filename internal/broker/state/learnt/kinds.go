@@ -22,4 +22,6 @@ const (
 	// Resent says which dead letters of Topic were sent again. With a Name, the value is a protocol.ResentBlock as JSON.
 	// Without one, it lists the names of the topic's blocks.
 	Resent Kind = "resent"
+	// KeptLimits has no other field. The value has the old settings that the master keeps in force, as a JSON object.
+	KeptLimits Kind = "keptLimits"
 )

@@ -32,8 +32,6 @@ type Deps struct {
 	RetentionChosen func() bool
 	// Private is true if access control is on. See protocol.HoldError.
 	Private bool
-	// EarlierTime returns how long unread messages were kept in the last run, while a lower limit is delayed. It may be nil.
-	EarlierTime func() time.Duration
 }
 
 // Parts holds the dependencies that need an assembled broker.

@@ -225,9 +225,6 @@ func (s *Service) unreadTime() (kept time.Duration) {
 	if s.extends() {
 		kept = s.d.Config().UnreadReserved
 	}
-	if s.d.EarlierTime != nil {
-		kept = max(kept, s.d.EarlierTime())
-	}
 	return kept
 }
 

@@ -63,9 +63,7 @@ func (g *Guard) plan(
 	if err != nil {
 		return nil, err
 	}
-	p := &plan{before: g.d.Delay.before(change), after: after, topics: map[string]topicLimits{}, expiries: map[string]time.Duration{}}
-	p.lowered = p.after.below(p.before)
-	p.applyUsage(g.d.Segments, g.d.Store.UsedPercent())
+	p := g.planLimits(g.d.Limits(), after)
 	for i := range change.Topics {
 		t := &change.Topics[i]
 		if len(t.Brokers) == 0 || slices.Contains(t.Brokers, broker) {
@@ -76,6 +74,19 @@ func (g *Guard) plan(
 		p.addGroup(c)
 	}
 	return p, nil
+}
+
+// planLimits returns the plan for a change of the broker's settings alone.
+func (g *Guard) planLimits(before, after Limits) *plan {
+	p := &plan{before: before, after: after, topics: map[string]topicLimits{}, expiries: map[string]time.Duration{}}
+	used := g.d.Store.UsedPercent()
+	// Without a chosen time, expired messages stay only while there is room, which a full disk lacks.
+	if after.Expiry < before.Expiry && !after.holdsLess(before) {
+		p.after = after.at(used)
+	}
+	p.lowered = p.after.below(p.before)
+	p.applyUsage(g.d.Segments, used)
+	return p
 }
 
 func (p *plan) addTopic(before *protocol.TopicConfig, change *protocol.ProposedTopic) {

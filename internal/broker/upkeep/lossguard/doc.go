@@ -12,7 +12,8 @@
 //     move keys, unless they have consent to that, or the topic is idle and consumed (order.go).
 //   - Queues turns a request for fewer queues into two steps. Producers lose the queues at once, and consumers when
 //     they have read them. The attribute attr.ReadQueuesTarget is the only state, so it survives a failover.
-//   - Delay covers the limits that were lowered while the broker did not run, when there was nobody to refuse.
+//   - Keeper covers the limits that get lower without a request, as at a start. It keeps the old values in force until
+//     the Guard would accept the new ones, or a request forces them (keeper.go).
 //
 // Without the setting refuseLossyChanges, all changes take effect at once, and the package only logs warnings. A growth
 // still keeps the order.

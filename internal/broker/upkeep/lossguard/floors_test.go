@@ -109,13 +109,3 @@ func TestExpiryWithABacklogIsAnEvent(t *testing.T) {
 		}
 	})
 }
-
-func TestStartBelowAFloorWarns(t *testing.T) {
-	t.Parallel()
-	run(t, "a new broker", func(m *master) {
-		m.now.Members = time.Second
-		m.openDelay()
-		m.deps.Delay.Begin(true)
-		m.WantLog("a member expiry of 1s is below the safe minimum")
-	})
-}

@@ -32,12 +32,13 @@ type Deps struct {
 	Offsets *offset.Table
 	Topics  *topic.Table
 	Groups  *group.Table
-	Delay   *Delay
 	Peers   Peers
 	// Segments is nil if messages never move to segments.
 	Segments Segments
 	// Refuses returns Config.Refuse.
 	Refuses func() bool
+	// Limits returns the limits that are in force.
+	Limits func() Limits
 	// Preview returns the limits that this broker would have after a change of its settings. It skips invalid values.
 	Preview func(set map[string]string, unset []string) (Limits, error)
 	// Unread returns the messages of a topic that each group still needs, including dead letters that were not resent.
@@ -74,6 +75,9 @@ type Request struct {
 	Command string
 	// Settle is the protocol.GrowthStep.Settle of the growths that the request begins. 0 selects the default.
 	Settle time.Duration
+
+	// Undone says for each limit that the request raises why the next start would lower it again.
+	Undone []string
 
 	growing []string // is set by Guard.CheckOrder
 }
@@ -114,14 +118,15 @@ func (g *Guard) judge(r *Request, costs *protocol.Assessment, unknown []string, 
 	if len(unknown) > 0 {
 		needed |= protocol.ConsentUncounted
 	}
+	if len(r.Undone) > 0 {
+		needed |= protocol.ConsentLoss
+	}
 	if !costs.Guarded || r.Consent.Covers(needed) {
 		return Verdict{g, costs}, nil
 	}
-	reasons := unknown
-	if costs.Loses() {
-		reasons = slices.Insert(reasons, 0, "with "+loweredText(costs.Lowered)+", "+lossText(costs))
-	} else if tooLow := costs.TooLow(); len(tooLow) > 0 {
-		reasons = slices.Insert(reasons, 0, floorText(tooLow))
+	reasons := slices.Concat(unknown, r.Undone)
+	if text := costText(costs); text != "" {
+		reasons = slices.Insert(reasons, 0, text)
 	}
 	return Verdict{}, protocol.Errorf(protocol.SystemError, "%s: %s. To make it anyway, run '%s --force'",
 		protocol.ErrWouldLose, strings.Join(reasons, "; "), g.command(r, costs, only))
@@ -221,6 +226,14 @@ func loweredText(lowered []protocol.LoweredLimit) string {
 		parts = append(parts, fmt.Sprintf("%d more lower limits", len(lowered)-mostNamed))
 	}
 	return strings.Join(parts, " and ")
+}
+
+// costText says why a change needs force. It returns "" if it does not.
+func costText(costs *protocol.Assessment) string {
+	if costs.Loses() {
+		return "with " + loweredText(costs.Lowered) + ", " + lossText(costs)
+	}
+	return floorText(costs.TooLow())
 }
 
 // lossText says who loses how much.

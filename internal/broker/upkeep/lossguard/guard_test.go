@@ -53,13 +53,13 @@ func run(t *testing.T, situation string, test func(m *master)) {
 			Topics:      p.Topics,
 			Groups:      p.Groups,
 			Refuses:     func() bool { return m.refuses },
+			Limits:      func() Limits { return m.now },
 			Preview:     func(map[string]string, []string) (Limits, error) { return m.next, m.previewError },
 			Unread:      p.Readers.Unread,
 			OtherGroups: func(string, string, int32, int64, int64) int64 { return 0 },
 			// One transaction has begun in each of the last ten minutes.
 			Undecided: func(beforeMs int64) int64 { return 10 - int64(time.Since(time.UnixMilli(beforeMs))/time.Minute) },
 		}
-		m.openDelay()
 		p.PutTopic("orders", 2, 2)
 		p.Send("orders", 0, 3)
 		p.SendLight("events", "%LMQ%light", 2)
@@ -71,16 +71,6 @@ func run(t *testing.T, situation string, test func(m *master)) {
 		p.Commit("orders", "audit", 5, 4)
 		p.TakeLog()
 		test(m)
-	})
-}
-
-func (m *master) openDelay() {
-	m.deps.Delay = OpenDelay(DelayDeps{
-		Logger:  m.Logger,
-		FS:      m.Disk,
-		Root:    "/data",
-		Refuses: m.deps.Refuses,
-		Limits:  func() Limits { return m.now },
 	})
 }
 
@@ -356,12 +346,5 @@ func TestCheck(t *testing.T) {
 		m.previewError = errors.New("unreadable")
 		_, err := New(m.deps).Check(new(Request))
 		m.Want("the error", err, "unreadable")
-	})
-	run(t, "a setting is repeated while its lower value is delayed", func(m *master) {
-		m.deps.Delay.Begin(false)
-		m.now.Time, m.next.Time = 2*time.Hour, 2*time.Hour
-		m.openDelay()
-		m.Want("the costs of another setting", m.costs(set("fileReservedBytes=0")), "")
-		m.Want("the costs", m.costs(set("fileReservedTime=2")), "a retention time of 2h: group billing loses 2 unread messages")
 	})
 }

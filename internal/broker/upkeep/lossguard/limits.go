@@ -71,7 +71,7 @@ func (l Limits) holdsLess(old Limits) bool {
 
 // settingsOf lists the settings that can lower each limit.
 var settingsOf = map[protocol.Limit][]string{
-	protocol.LimitTime: {"fileReservedTime", "unreadReservedTime"},
+	protocol.LimitTime: {RetentionTime, "unreadReservedTime"},
 	protocol.LimitSize: {"fileReservedBytes"},
 	protocol.LimitDisk: {
 		"diskMaxUsedSpaceRatio", "diskSpaceCleanForciblyRatio", "diskSpaceWarningLevelRatio",
@@ -90,14 +90,6 @@ func IsLimit(key string) bool {
 		}
 	}
 	return false
-}
-
-// names reports whether a change sets or unsets a setting of a limit.
-func names(change *protocol.ProposedChange, limit protocol.Limit) bool {
-	return slices.ContainsFunc(settingsOf[limit], func(key string) bool {
-		_, set := change.Settings[key]
-		return set || slices.Contains(change.Unset, key)
-	})
 }
 
 // below returns the limits that are lower in l than in old.
