@@ -34,7 +34,8 @@ func newConfigSet() *cobra.Command {
 			"that need a restart. On a terminal, it asks for confirmation if the change makes brokers delete\n" +
 			"messages, stops sends or changes an address. A script needs --force for that, unless only consumed\n" +
 			"messages go. A broker's own address needs --broker HOST:PORT. After a restart,\n" +
-			"the flags and environment variables of a server override the change.\n\n" +
+			"the flags and environment variables of a server override the change. It needs --force if a limit\n" +
+			"would then get lower again.\n\n" +
 			"In a cluster that was started with --join, the controllers store the change, and brokers that do not\n" +
 			"run or join later get it, too. --broker NAME changes one broker group, and --broker HOST:PORT one\n" +
 			"broker. Both override the value of the cluster until it is set again. Without --join, brokers that\n" +

@@ -289,8 +289,9 @@ func (k *Keeper) release(keys []string, assessed Settings) bool {
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.accepted = k.accepted.without(keys).raisedTo(assessed)
+	k.accepted = k.accepted.without(keys)
 	k.enforceLocked()
+	k.Changed()
 	return true
 }
 
