@@ -28,6 +28,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/table/retry"
 	"github.com/goddard-mq/goddard/internal/broker/table/stats"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/lossguard"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/retain"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/scrub"
 	"github.com/goddard-mq/goddard/internal/broker/view/brokermetrics"
@@ -46,6 +47,7 @@ type Probe struct {
 	b *Broker
 
 	Config       *config.Live[Config]
+	Limits       *lossguard.Keeper
 	Metrics      *brokermetrics.Metrics
 	Client       *remoting.Client
 	Format       *dataformat.Gate
@@ -87,6 +89,7 @@ func (b *Broker) Probe() Probe {
 	return Probe{
 		b:            b,
 		Config:       b.cfg,
+		Limits:       b.losses.keeper,
 		Metrics:      b.metrics,
 		Client:       b.client,
 		Format:       b.format,

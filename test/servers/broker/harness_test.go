@@ -22,6 +22,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/broker/replica/role"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/lossguard"
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/testcluster/testenv"
@@ -291,12 +292,13 @@ func (r *running) group(change ...func(*protocol.SubscriptionGroupConfig)) strin
 	return c.GroupName
 }
 
-// set changes settings while the broker runs.
+// set changes settings while the broker runs, as a forced request does.
 func (r *running) set(change func(*broker.Config)) {
 	r.Helper()
 	if err := r.Probe().Config.Update(func(c *broker.Config) error { change(c); return nil }); err != nil {
 		r.Fatal(err)
 	}
+	r.Probe().Limits.Accept(lossguard.Keys())
 }
 
 // sendExt is the header of a send with single letters; more fields replace or, when nil, remove them.

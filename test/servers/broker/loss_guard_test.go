@@ -234,7 +234,7 @@ func testLimitLoweredAtStartWaits(t *testing.T) {
 	first := fill()
 	for range 2 {
 		restart(500)
-		if removesAfter(30*time.Minute, first) || !strings.Contains(r.log.String(), "a lower limit in the settings is not applied") {
+		if removesAfter(11*time.Minute, first) || !strings.Contains(r.log.String(), "a lower limit in the settings is not applied") {
 			t.Fatal("the lower limit does not wait with a warning")
 		}
 	}

@@ -155,24 +155,25 @@ func TestEndOfHoldsMakesBacklogsInSegmentsOptional(t *testing.T) {
 	})
 }
 
-func TestLimitsLoweredBeforeAStartSpareSegmentsAtFirst(t *testing.T) {
+func TestLimitsLoweredBeforeAStartSpareSegmentsUntilForced(t *testing.T) {
 	t.Parallel()
-	for limit, lower := range map[string]func(*store.RetentionConfig){
-		"the size": func(c *store.RetentionConfig) { c.ReservedBytes = 2 * smallLogFile },
-		"the time": func(c *store.RetentionConfig) { c.Reserved, c.UnreadReserved = 0, 0 },
+	for setting, lower := range map[string]func(*store.RetentionConfig){
+		"fileReservedBytes=131072": func(c *store.RetentionConfig) { c.ReservedBytes = 2 * smallLogFile },
+		"fileReservedTime=0":       func(c *store.RetentionConfig) { c.Reserved, c.UnreadReserved = 0, 0 },
 	} {
-		virtual.Run(t, limit, func(t *testing.T) {
+		virtual.Run(t, setting, func(t *testing.T) {
 			r := start(t, eightFiles, refusingLoss)
 			q := r.newUnreadQueue(10, 4000)
 			r.outliveLog()
 			r.stop()
 			lower(&r.cfg.Store.Retention)
 			r = startWith(t, r.cfg)
-			time.Sleep(9 * time.Minute)
+			time.Sleep(11 * time.Minute)
 			q.isWhole(r)
+			r.success(protocol.UpdateBrokerConfig, forced, text(setting)...)
 			time.Sleep(2 * time.Minute)
 			if left := q.readFrom(r, 0); len(left) > 0 {
-				t.Errorf("%d messages stay after the delay", len(left))
+				t.Errorf("%d messages stay after the limit was forced", len(left))
 			}
 		})
 	}

@@ -321,8 +321,9 @@ type usedDisk struct {
 func (d usedDisk) Usage(string) (vfs.Usage, error) {
 	const files = 10
 	entries, _ := os.ReadDir(filepath.Join(d.root, "commitlog"))
-	free := int64(max(files-len(entries), 0)) << 16
-	return vfs.Usage{Total: files << 16, Free: free, Available: free}, nil
+	total := int64(max(files, len(entries))) << 16 // Each removal frees space, also after too much was written.
+	free := total - int64(len(entries))<<16
+	return vfs.Usage{Total: total, Free: free, Available: free}, nil
 }
 
 func TestFailingTieredStoreLosesNothing(t *testing.T) {
