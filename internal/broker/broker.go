@@ -410,7 +410,6 @@ func (b *Broker) createServers(_ context.Context, d *Deps) error {
 		Inherited:    b.inherited,
 		Guard:        b.losses.guard,
 		Limits:       b.losses.keeper,
-		Pinned:       d.Pinned,
 		Config:       b.cfg,
 		Gate:         b.Gate(),
 		Logger:       b.log,

@@ -55,8 +55,6 @@ type SettingsHandler struct {
 	Guard      *lossguard.Guard
 	Limits     *lossguard.Keeper
 	Inherited  *datasettings.Settings[brokerconfig.Config]
-	// Pinned has the keys of the settings that were given as flags or environment variables.
-	Pinned []string
 
 	mu      vsync.Mutex // held during an update; guards the rest
 	unsaved config.Unsaved
@@ -141,7 +139,7 @@ func (h *SettingsHandler) Update(x *remoting.Exchange) (*remoting.Command, error
 		executeDecided: func() (*remoting.Command, error) { return h.execute(x, properties, true) },
 	}
 	request := settingsRequest(values, consentOf(x))
-	_, request.Undone = h.undoneAtStart(values)
+	request.Undone = h.undoneAtStart(values)
 	return h.serveGuarded(x, change, request, always(request))
 }
 
@@ -216,8 +214,6 @@ func (h *SettingsHandler) execute(x *remoting.Exchange, properties []config.Prop
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	u := h.setLocked(properties, x.Conn.RemoteAddr())
-	undone, _ := h.undoneAtStart(u.changed)
-	u.warnings = append(u.warnings, undone...)
 	if len(u.changed) == 0 {
 		return &remoting.Command{Code: protocol.Success, Remark: u.remark()}, nil
 	}
@@ -327,30 +323,15 @@ func (h *SettingsHandler) unusedOf(keys []string) []string {
 	return reasons
 }
 
-// undoneAtStart returns a text for each of some new values that a flag or a variable replaces at the next start. lowered has
-// those of the limits that then get lower.
-func (h *SettingsHandler) undoneAtStart(values []config.KV) (all, lowered []string) {
+// undoneAtStart returns a text for each of some new values that raises a limit which a flag or a variable lowers again at the
+// next start.
+func (h *SettingsHandler) undoneAtStart(values []config.KV) (texts []string) {
 	for _, kv := range values {
-		if !slices.Contains(h.Pinned, kv.Key) {
-			continue
-		}
-		original, err := h.Sharing.Settings.Original([]string{kv.Key})
-		if err != nil || len(original) == 0 {
-			all = append(all, "a flag or variable of the server replaces "+kv.Key+" at the next start")
-			continue
-		}
-		trial := *h.Config.Configured()
-		_, err = config.Set(&trial, kv.Key, kv.Value)
-		value, _ := config.Get(&trial, kv.Key)
-		if err != nil || value == original[0].Value {
-			continue
-		}
-		text := fmt.Sprintf("a flag or variable of the server sets %s=%s again at the next start, so change it there too",
-			kv.Key, config.Shown(kv.Key, original[0].Value))
-		all = append(all, text)
-		if lossguard.KeepsMore(kv.Key, value, original[0].Value) {
-			lowered = append(lowered, text)
+		pinned := h.pinnedValues([]string{kv.Key})[kv.Key]
+		if pinned != nil && lossguard.KeepsMore(kv.Key, kv.Value, *pinned) {
+			texts = append(texts, fmt.Sprintf("a flag or variable of the server sets %s=%s again at the next start, so change it there too",
+				kv.Key, *pinned))
 		}
 	}
-	return all, lowered
+	return texts
 }

@@ -33,7 +33,8 @@ func (h *SettingsHandler) Preview(x *remoting.Exchange) (*remoting.Command, erro
 	if err != nil {
 		return nil, err
 	}
-	running, before := h.Config.Load(), h.Config.Configured()
+	running, before := h.Config.Load(), new(*h.Config.Configured())
+	before.RaiseLimits(running.LimitSettings()) // A lower limit that is not applied is still to be changed.
 	trial := config.NewLive(*before)
 	invalid := map[string]string{}
 	SetEach(values, func(kv config.KV) error {
