@@ -252,3 +252,50 @@ func TestBacklogOutlivesTheLogOnFullDisks(t *testing.T) {
 		})
 	}
 }
+
+// All disks are too full, and a snapshot keeps the files of the master. It must not remove its log, and a replica takes over.
+func TestSnapshotOfTheMastersDisk(t *testing.T) {
+	scenario(t, "one-group", func(w *world) {
+		filler := w.createTopic(topic{name: "filler"})
+		p, err := client.NewProducer(w.clientOptions())
+		w.must(err)
+		defer func() { _ = p.Close() }()
+		fill := func() error {
+			return errOf(p.Send(w.ctx, &client.Message{Topic: filler.name, Body: make([]byte, 1000)}))
+		}
+		for range 2000 {
+			w.must(fill())
+		}
+		reported := func(want int) func() error {
+			return func() error {
+				if all := w.status(); len(findings.Of(all, findings.SpaceNotFreed)) != want {
+					return fmt.Errorf("the findings are %+v", all)
+				}
+				return nil
+			}
+		}
+		w.inject(func() {
+			old, log := w.serverIn("master"), filepath.Join(dataDir, "store", "commitlog")
+			files := filesBelow(old.Disk, log)
+			var links []string
+			for _, file := range files {
+				path := filepath.Join(log, filepath.Base(file))
+				links = append(links, path+".snapshot")
+				w.must(old.Disk.Link(path, path+".snapshot"))
+			}
+			for _, s := range w.servers() {
+				s.Disk.Fill(2*s.Disk.UsedBytes(), 89)
+			}
+			w.eventually("the snapshot is reported", reported(1))
+			w.sleep(30 * time.Second)
+			if left := len(filesBelow(old.Disk, log)) - len(links); w.serverIn("master") == old || left < len(files)/2 {
+				w.failf("%s is the master, and %s has %d of %d log files", w.serverIn("master"), old, left, len(files))
+			}
+			w.eventually("sends go on", fill)
+			for _, link := range links {
+				w.must(old.Disk.Remove(link))
+			}
+			w.eventually("the finding ends", reported(0))
+		})
+	})
+}
