@@ -18,7 +18,7 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	inbox, err := clientsql.New(clientsql.Config{DB: db, Dialect: clientsql.PostgreSQL, Consumer: "billing"})
+	inbox, err := clientsql.New(clientsql.Config{DB: db, Dialect: clientsql.PostgreSQL, Consumer: "billing", Key: clientsql.ByID})
 	if err != nil {
 		log.Fatal(err)
 	}

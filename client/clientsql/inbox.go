@@ -31,21 +31,27 @@ type Config struct {
 	Consumer string
 	// Table is the name of the inbox table, in the form table or schema.table. The default is goddard_inbox.
 	Table string
-	// Key returns the business key of a message. The same key in two topics counts as two different keys. The
-	// default is [ByKeys].
+	// Key returns what identifies a message: of two messages of a topic with the same result, only the first is
+	// handled. It is required. Use [ByID] unless the application itself may send a message twice. Keep the function
+	// once the table has rows, because these would not match the results of another one.
 	Key func(*client.Received) string
 	// TxOptions holds the options of each transaction. If it is nil, the defaults of the database apply.
 	TxOptions *sql.TxOptions
 }
 
+// ByID returns the id of the message. The id stays the same in a retry, a redelivery, and a send that the client library
+// repeats. A message that the application builds and sends again has a new id, and is handled again.
+func ByID(m *client.Received) string { return " " + m.ID } // No result of ByKeys for a message with keys begins with a space.
+
 // ByKeys returns a business key that consists of all keys of the message, in sorted order. If the message has no
 // keys, the business key is made from the id of the message. So of two messages with the same topic and keys, only
-// the first is handled, even if their bodies differ.
+// the first is handled, even if their bodies differ. Do not use it if several events share a key, such as the
+// number of their order.
 func ByKeys(m *client.Received) string {
 	if keys := message.ExactKeySet([]byte(m.Property(message.PropKeys)), []byte(m.Property(message.PropKeyLengths))); keys != nil {
 		return string(keys)
 	}
-	return " " + m.ID // no key begins with a space
+	return ByID(m)
 }
 
 // Inbox is a database table of the keys that a consumer has handled. Its methods may be called concurrently, and
@@ -66,9 +72,6 @@ const (
 // New returns an inbox, or an error if cfg is invalid. It does not access the database.
 func New(cfg Config) (*Inbox, error) {
 	cfg.Table = cmp.Or(cfg.Table, "goddard_inbox")
-	if cfg.Key == nil {
-		cfg.Key = ByKeys
-	}
 	statements, known := cfg.Dialect.statements(cfg.Table)
 	switch {
 	case cfg.DB == nil:
@@ -79,6 +82,9 @@ func New(cfg Config) (*Inbox, error) {
 		return nil, fmt.Errorf("new inbox: Consumer has %d bytes: want a name of 1 to %d, such as that of the consumer group", len(cfg.Consumer), maxConsumer)
 	case !tableName.MatchString(cfg.Table):
 		return nil, fmt.Errorf("new inbox: Table is %.100q: want at most 63 letters, digits and _, optionally after a schema and a dot", cfg.Table)
+	case cfg.Key == nil:
+		return nil, errors.New("new inbox: set Key to clientsql.ByID, or to clientsql.ByKeys if no two different messages have the same keys " +
+			"(a table that was filled without Key needs ByKeys)")
 	}
 	return &Inbox{cfg: cfg, sql: statements}, nil
 }

@@ -16,6 +16,7 @@ func TestInvalidConfig(t *testing.T) {
 	for want, cfg := range map[string]Config{
 		"DB is nil":        {Dialect: SQLite, Consumer: "c"},
 		"set Dialect":      {DB: db, Consumer: "c"},
+		"set Key":          {DB: db, Dialect: SQLite, Consumer: "c"},
 		"has 0 bytes":      {DB: db, Dialect: SQLite},
 		"has 256 bytes":    {DB: db, Dialect: SQLite, Consumer: strings.Repeat("c", 256)},
 		`Table is "a; --"`: {DB: db, Dialect: SQLite, Consumer: "c", Table: "a; --"},

@@ -21,3 +21,13 @@ func TestByKeys(t *testing.T) {
 		t.Errorf("without keys: got %q", ByKeys(m))
 	}
 }
+
+func TestByIDTellsApartMessagesWithOneKey(t *testing.T) {
+	t.Parallel()
+	created := client.NewReceived(&client.Message{Keys: []string{"1001"}})
+	paid := client.NewReceived(&client.Message{Keys: []string{"1001"}})
+	created.ID, paid.ID = "A", "B"
+	if ByID(created) != " A" || ByID(paid) != " B" {
+		t.Errorf("got %q and %q", ByID(created), ByID(paid))
+	}
+}

@@ -56,7 +56,11 @@ func TestInbox(t *testing.T) {
 	eachDatabase(t, func(t *testing.T, db *sql.DB, dialect clientsql.Dialect) {
 		_, err := db.Exec("CREATE TABLE bookings (n INT)")
 		must(t, err)
-		for name, test := range map[string]func(books){"keys": testKeys, "failures": testFailures, "at the same time": testConcurrent, "consumer": testConsumer} {
+		for name, test := range map[string]func(books){
+			"keys": testKeys, "failures": testFailures, "at the same time": testConcurrent,
+			"consumer by keys": func(b books) { testConsumer(b, "billing", clientsql.ByKeys, orders) },
+			"consumer by id":   func(b books) { testConsumer(b, "audit", clientsql.ByID, orders*copies) },
+		} {
 			t.Run(name, func(t *testing.T) {
 				_, err := db.Exec("DELETE FROM bookings")
 				must(t, err)
@@ -143,9 +147,10 @@ func testConcurrent(b books) {
 	}
 }
 
-// Each order is sent three times, and the first delivery of each message fails after its transaction was committed, like a consumer that crashes.
-func testConsumer(b books) {
-	const orders, copies = 10, 3
+const orders, copies = 10, 3
+
+// Each order has three messages with one key, and the first delivery of each message fails after its transaction was committed, like a consumer that crashes.
+func testConsumer(b books, name string, key func(*client.Received) string, bookings int) {
 	cluster := clienttest.Start(b.T, 1)
 	cluster.CreateTopic("orders", 4)
 	producer, err := client.NewProducer(cluster.Option())
@@ -156,7 +161,7 @@ func testConsumer(b books) {
 		must(b.T, err)
 	}
 	var done atomic.Int64
-	once := b.inbox("billing", nil).Handler(book)
+	once := b.inbox(name, key).Handler(book)
 	consumer, err := client.NewConsumer("billing", cluster.Option(), client.StartAt(client.Beginning()), client.Subscribe("orders", client.Filter{}, func(ctx context.Context, m *client.Received) error {
 		if err := once(ctx, m); err != nil || m.Attempt == 1 {
 			return errors.Join(err, errors.New("crashed"))
@@ -168,5 +173,5 @@ func testConsumer(b books) {
 	must(b.T, consumer.Start(b.Context()))
 	defer func() { _ = consumer.Close() }()
 	eventually(b.T, "all messages are handled", func() bool { return done.Load() >= orders*copies })
-	b.has(orders, "after all deliveries")
+	b.has(bookings, "after all deliveries")
 }
