@@ -4,15 +4,15 @@
 package httpconsumer
 
 // Which member of its group a program is. A program that names itself is a member of its own. The programs without a
-// name share one member for each server, except in a group with deliver.to=all, where each IP address is a member.
+// name share one member for each server, except in a group with deliver.to=all, which refuses them.
 
 import (
 	"errors"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -50,16 +50,11 @@ func (m *member) fields() protocol.MemberFields {
 	return protocol.NewMemberFields(m.clientID(), m.since, time.Now())
 }
 
-// errNeedsName is returned by a round of the shared member if the group has deliver.to=all.
-var errNeedsName = errors.New("each member of the group needs a name")
-
-// namedByAddress returns the program with its IP address as its name.
-func (p Program) namedByAddress() Program {
-	p.Name = "unknown"
-	if addr, err := netip.ParseAddrPort(p.Addr); err == nil {
-		p.Name = addr.Addr().Unmap().WithZone("").String()
-	}
-	return p
+// needsName returns the error for a program without a name in a group with deliver.to=all. Its address cannot stand in for
+// the name, because several programs can have one, for example behind a proxy.
+func needsName(group string) error {
+	return admin.Invalid(`group %s has deliver.to=all, so each program needs its own name: set the field "member", `+
+		"and keep the name after a restart", group)
 }
 
 // isPaused reports whether the group has paused the sender of a receive. If so, it stops the puller of a member that

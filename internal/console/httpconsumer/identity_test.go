@@ -45,14 +45,14 @@ func TestEachProgramGetsEveryMessage(t *testing.T) {
 			Code: protocol.UpdateAndCreateSubscriptionGroup,
 			Body: []byte(`{"groupName":"G","attributes":{"+deliver.to":"all"}}`),
 		})
-		named, unnamed := Program{Name: "cache-1", Addr: "10.0.0.1:1"}, Program{Addr: "10.0.0.2:1"}
-		r.programGets(r.a, named, "")
-		r.programGets(r.a, unnamed, "")
+		first, second := Program{Name: "cache-1", Addr: "10.0.0.1:1"}, Program{Name: "cache-2", Addr: "10.0.0.1:2"}
+		r.programGets(r.a, first, "")
+		r.programGets(r.a, second, "")
 		r.send(0, "m")
-		r.answer(r.a, r.programGets(r.b, unnamed, "m#1"), nil, 0)
-		r.answer(r.a, nil, r.programGets(r.b, named, "m#1"), 0)
-		r.programGets(r.a, unnamed, "")
-		r.programGets(r.a, named, "m#2")
+		r.answer(r.a, r.programGets(r.b, second, "m#1"), nil, 0)
+		r.answer(r.a, nil, r.programGets(r.b, first, "m#1"), 0)
+		r.programGets(r.a, second, "")
+		r.programGets(r.a, first, "m#2")
 	})
 }
 
@@ -110,7 +110,7 @@ func TestNamedProgramsNeedTheSameSubscription(t *testing.T) {
 	})
 }
 
-func TestUnnamedProgramKeepsTheBacklogAtTheSwitch(t *testing.T) {
+func TestProgramNeedsANameAfterTheSwitchAndKeepsTheBacklog(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		r := start(t, false)
 		unnamed := Program{Addr: "10.0.0.2:1"}
@@ -121,7 +121,12 @@ func TestUnnamedProgramKeepsTheBacklogAtTheSwitch(t *testing.T) {
 			Body: []byte(`{"groupName":"G","attributes":{"+deliver.to":"all"}}`),
 		})
 		time.Sleep(time.Second)
-		r.programGets(r.a, unnamed, "backlog#1")
+		memory := metered.FromContext(r.Context()).Reservation()
+		_, err := r.a.Receive(r.Context(), Subscription{Group: "G", Topic: "T"}, unnamed, Request{Max: 1, Wait: time.Minute}, &memory)
+		if !errors.Is(err, admin.ErrInvalid) {
+			t.Errorf("without a name: %v", err)
+		}
+		r.programGets(r.a, Program{Name: "cache-1", Addr: unnamed.Addr}, "backlog#1")
 	})
 }
 

@@ -92,9 +92,6 @@ func (s *Service) Receive(ctx context.Context, sub Subscription, from Program, r
 		left := max(time.Until(until), 0)
 		err := m.round(ctx, brokers, b, min(left, roundTime))
 		switch {
-		case errors.Is(err, errNeedsName):
-			req.Wait = left
-			return s.Receive(ctx, sub, from.namedByAddress(), req, memory)
 		case len(b.messages) > 0 || b.short || ctx.Err() != nil:
 			return b.messages, nil
 		case left == 0 || isRefusal(err):
@@ -127,7 +124,7 @@ func (m *member) round(ctx context.Context, brokers []admin.Broker, b *batch, wa
 		return err
 	}
 	if m.program.Name == "" && slices.ContainsFunc(sources, func(s source) bool { return s.DeliversToAll }) {
-		return errNeedsName
+		return needsName(m.Group)
 	}
 	if m.isPaused(sources) {
 		m.stayListed(ctx, sources)

@@ -27,7 +27,7 @@ type receiveInput struct {
 	api.GroupName
 	Topic  string `json:"topic" need:"true" doc:"topic to receive messages from"`
 	Tag    string `json:"tag" doc:"receive only messages with one of these tags, separated by ||; all members of the group must send the same value; default: all messages"`
-	Member string `json:"member" doc:"name of this program as a member of the group, with which it can be paused; in a group with deliver.to=all, each name gets every message, and the default is the IP address"`
+	Member string `json:"member" doc:"name of this program as a member of the group, with which it can be paused; required in a group with deliver.to=all, where each name gets every message"`
 	Max    int    `json:"max" doc:"maximum number of messages to return, 1 to 256; default: 32"`
 	Wait   *int   `json:"waitSeconds" doc:"how long to wait for the first message, in seconds, 0 to 30; default: 20"`
 
