@@ -4,6 +4,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -279,12 +280,13 @@ func (c *Consumer) isLastAttempt(t *task) bool {
 }
 
 // restoreTopic sets the topic of a retried message to its original topic. Such a message arrives through the consumer
-// group's retry topic, but must go to the handler of the original topic.
+// group's retry topic, but must go to the handler of the original topic. For the retry of a dead letter, that is the
+// dead-letter topic. A dead letter itself begins with the first attempt, because the earlier ones were another group's.
 func restoreTopic(m *Received) {
-	if !protocol.IsRetryTopic(m.Topic) {
-		return
-	}
-	if topic := m.Property(message.PropRetryTopic); topic != "" {
-		m.Topic = topic
+	switch {
+	case protocol.IsDeadLetterTopic(m.Topic):
+		m.Attempt = 1
+	case protocol.IsRetryTopic(m.Topic):
+		m.Topic = cmp.Or(m.Property(message.PropReadFrom), m.Property(message.PropRetryTopic), m.Topic)
 	}
 }

@@ -4,6 +4,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -155,7 +156,13 @@ func (c *Consumer) retryCopy(m *Received, level int, reason string) *outgoing {
 		// m itself may have WAIT=false, because brokers set that value on retried messages.
 		properties[message.PropWait] = "true"
 	}
-	properties[message.PropRetryTopic] = m.Topic
+	if protocol.IsDeadLetterTopic(m.Topic) { // RETRY_TOPIC must go on naming the topic that the letter came from.
+		properties[message.PropReadFrom] = m.Topic
+		properties[message.PropRetryTopic] = cmp.Or(properties[message.PropRetryTopic], m.Topic)
+	} else {
+		delete(properties, message.PropReadFrom)
+		properties[message.PropRetryTopic] = m.Topic
+	}
 	if properties[message.PropOriginID] == "" {
 		properties[message.PropOriginID] = m.ID
 	}

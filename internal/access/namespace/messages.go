@@ -24,7 +24,7 @@ const propReturnedByLane = "RETURNED_BY_LANE"
 func holdsNames(property []byte) bool {
 	switch string(property) {
 	case message.PropRetryTopic, message.PropRealTopic, message.PropDLQOriginTopic, message.PropProducerGroup,
-		message.PropOriginGroup, message.PropMultiDispatch, propReturnedByLane:
+		message.PropOriginGroup, message.PropMultiDispatch, message.PropReadFrom, propReturnedByLane:
 		return true
 	}
 	return false

@@ -392,6 +392,7 @@ var staysBehind = []string{
 	message.PropMultiQueueOffset, message.PropCluster, message.PropRegion, message.PropTraceOn, message.PropMinOffset, message.PropMaxOffset,
 	message.PropConsumeStart, message.PropArriveTime, message.PropPushReplyTime, message.PropForwardQueueID, message.PropRedirect,
 	message.PropCRC32, message.PropTopicSysFlag, message.PropGroupSysFlag, message.PropDLQOriginTopic, message.PropDLQOriginID,
+	message.PropReadFrom,
 }
 
 // copiedProperties returns the properties with which a stored message is sent again.
@@ -410,6 +411,9 @@ func (r *resending) properties(m *Stored) []byte {
 	if !r.job.ToTopic { // members of the group see the original topic
 		p = message.AppendProperty(p, message.PropRetryTopic, m.Origin())
 		p = message.AppendProperty(p, message.PropOriginID, originIDOf(m))
+		if from := m.Property(message.PropReadFrom); from != "" { // The group has read the message as a dead letter.
+			p = message.AppendProperty(p, message.PropReadFrom, from)
+		}
 	}
 	return p
 }

@@ -32,7 +32,7 @@ var ofEarlierDelivery = []string{
 	// Retries, dead letters, POP and lanes.
 	message.PropOriginID, message.PropReconsumeTime, message.PropMaxReconsumeTimes, message.PropFailureReason,
 	message.PropDLQOriginTopic, message.PropDLQOriginID, message.PropOriginGroup, message.PropOriginMember,
-	message.PropPopCK, message.PropPopCKOffset, message.PropFirstPopTime, split.PropReturnedBy,
+	message.PropPopCK, message.PropPopCKOffset, message.PropFirstPopTime, split.PropReturnedBy, message.PropReadFrom,
 	// Transactions.
 	message.PropTransactionID, message.PropPreparedQueueOff, message.PropCheckTimes,
 	// Timers.

@@ -65,6 +65,9 @@ func (h *Sender) SendBack(req *SendBackRequest, reply redelivery.Reply) (taken b
 	if err != nil {
 		return false, err
 	}
+	if protocol.IsDeadLetterTopic(to.Topic) && redelivery.IsOwnLetter(g.GroupName, string(original.Topic), original.Properties) {
+		return false, nil
+	}
 	// A broker without write permission, for example one that is being drained, refuses retries. The client then sends
 	// the message to the retry topic on another broker.
 	//
@@ -172,7 +175,8 @@ func (h *Sender) target(
 	req *protocol.SendBackRequest, r *message.Record, g *group.Config, retry *topic.Config, version int32,
 ) (to redelivery.Target, topicSince int64, err error) {
 	to = redelivery.Target{StoreHost: h.d.StoreHost, Reason: message.CleanFailureReason(req.FailureReason)}
-	if retry == nil || r.ReconsumeTimes >= retryLimit(g, version, req.MaxReconsumeTimes) || req.DelayLevel < 0 {
+	failures := redelivery.Failures(r)
+	if retry == nil || failures >= retryLimit(g, version, req.MaxReconsumeTimes) || req.DelayLevel < 0 {
 		dead, err := h.d.Topics.EnsureDLQ(g.GroupName)
 		if err != nil {
 			return to, 0, err
@@ -188,7 +192,7 @@ func (h *Sender) target(
 	case h.d.Settings().QuickRetries:
 		to.Level = 1
 	default:
-		to.Level = firstRetryLevel + int(r.ReconsumeTimes)
+		to.Level = firstRetryLevel + int(failures)
 	}
 	to.Level = h.d.Levels().Clamp(to.Level)
 	return to, retry.Since, nil

@@ -6,6 +6,7 @@ package produce
 import (
 	"fmt"
 
+	"github.com/goddard-mq/goddard/internal/broker/deferred/redelivery"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -107,7 +108,13 @@ func (h *Sender) deadLetterTopic(s *sending) (*topic.Config, error) {
 		}
 		return nil, nil
 	}
-	h.deadLettered(name, s.message.Topic)
+	if redelivery.IsOwnLetter(name, s.message.Topic, s.req.Properties) {
+		// The topic has this letter already. After a refusal, an ordered consumer would try for ever. So the message is
+		// stored as rolled back, which gives it no place in a queue.
+		s.message.SysFlag = message.WithTransaction(s.message.SysFlag, message.TransactionRollback)
+	} else {
+		h.deadLettered(name, s.message.Topic)
+	}
 	return h.d.Topics.EnsureDLQ(name)
 }
 

@@ -68,6 +68,7 @@ const (
 	PropForwardQueueID    = "PROPERTY_FORWARD_QUEUE_ID"      // B: static topics
 	PropRedirect          = "REDIRECT"                       // B
 	PropFailureReason     = "__FAILURE_REASON"               // C: why the last attempt failed (Goddard only)
+	PropReadFrom          = "__READ_FROM"                    // B: in a retry of a dead letter, its dead-letter topic. Goddard only
 	PropKeyLengths        = "__KEY_LENGTHS"                  // P: see KeyLengths. Goddard only
 	PropNoBody            = "__NO_BODY"                      // P: BodyNull or BodyEmpty. Goddard only
 	PropKafka             = "__KAFKA"                        // P: time and headers of a record of Kafka. Goddard only
@@ -92,7 +93,7 @@ var reserved = func() map[string]struct{} {
 		TIMER_DELAY_SEC TIMER_DELAY_MS TIMER_DELIVER_MS TIMER_ENQUEUE_MS TIMER_DEQUEUE_MS TIMER_ROLL_TIMES
 		TIMER_OUT_MS TIMER_DEL_UNIQKEY TIMER_DELAY_LEVEL __STARTDELIVERTIME __transactionId__ __BORNHOST
 		BORN_TIMESTAMP __CRC32# DLQ_ORIGIN_TOPIC DLQ_ORIGIN_MESSAGE_ID __FAILURE_REASON __KEY_LENGTHS __NO_BODY __KAFKA
-		__HALF_DELIVER_MS __HALF_OFFSET __RMQ.TRANSIENT.TOPIC_SYS_FLAG __RMQ.TRANSIENT.GROUP_SYS_FLAG`) {
+		__READ_FROM __HALF_DELIVER_MS __HALF_OFFSET __RMQ.TRANSIENT.TOPIC_SYS_FLAG __RMQ.TRANSIENT.GROUP_SYS_FLAG`) {
 		names[name] = struct{}{}
 	}
 	return names

@@ -291,6 +291,7 @@ func (e *expirer) copyAll(list []expiry) []copying {
 //   - The message no longer needs a retry, for example because a late acknowledgement has arrived.
 //   - The message has been purged.
 //   - An earlier master has already stored the copy.
+//   - The copy would be a dead letter that the group has already.
 func (e *expirer) prepare(c *copying, record []byte) (needed bool, err error) {
 	var r message.Record
 	if _, err := message.DecodeRecord(record, &r, false); err != nil {
@@ -301,12 +302,17 @@ func (e *expirer) prepare(c *copying, record []byte) (needed bool, err error) {
 	if purged || !e.isDue(&c.expiry) {
 		return false, nil
 	}
-	if c.message, err = e.copyOf(&r, &c.expiry); err != nil {
+	if c.message, err = e.copyOf(&r, &c.expiry); err != nil || c.repeatsLetter(&r) {
 		return false, err
 	}
 	// Check again that the message still has to be copied (isDue). Its topic may have been deleted while copyOf ran,
 	// which can take long if copyOf has to create the retry or dead-letter topic.
 	return e.isDue(&c.expiry) && !e.copiedBefore(c), nil
+}
+
+// repeatsLetter reports whether c.message, the copy of r, would return a dead letter to its own topic.
+func (c *copying) repeatsLetter(r *message.Record) bool {
+	return protocol.IsDeadLetterTopic(c.message.Topic) && redelivery.IsOwnLetter(c.queue.base(), string(r.Topic), r.Properties)
 }
 
 // isDue reports whether an unacknowledged message still has to be copied to the retry or dead-letter topic. It blocks
@@ -338,6 +344,7 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 	b := s.d.Broker()
 	group := x.queue.base()
 	topic, _ := protocol.SplitPopRetryTopic(group, x.queue.topic)
+	failures := redelivery.Failures(r)
 	// The copy identifies its original in the field PreparedOffset, so that copiedBefore can find the copy. That field
 	// is meant for transactions, but a retry or dead letter is never part of one. The value is the original's physical
 	// offset plus 1, because 0 is a valid offset and ordinary messages have 0 in this field.
@@ -347,12 +354,12 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 		BornTimestamp:  r.BornTimestamp,
 		BornHost:       r.BornHost,
 		StoreHost:      b.Host,
-		ReconsumeTimes: r.ReconsumeTimes,
+		ReconsumeTimes: failures,
 		PreparedOffset: r.PhysicalOffset + 1,
 		Body:           r.Body,
 		Copy:           true,
 		Properties: message.NormalizeProperties(nil, r.Properties, message.PropCRC32, message.PropOriginGroup,
-			message.PropOriginMember),
+			message.PropOriginMember, message.PropReadFrom),
 	}
 	_, claimed := message.FindProperty(m.Properties, message.PropRetryTopic)
 	if claimed && !redelivery.HoldsCopies(topic) {
@@ -364,13 +371,16 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 		}
 	}
 	if !x.uncounted {
-		m.ReconsumeTimes = int32(min(int64(r.ReconsumeTimes)+int64(x.redeliveries)+1, math.MaxInt32))
+		m.ReconsumeTimes = int32(min(int64(failures)+int64(x.redeliveries)+1, math.MaxInt32))
 		// The last attempt has given no reason. That of an earlier one would mislead.
 		m.Properties = message.NormalizeProperties(nil, m.Properties, message.PropFailureReason)
 	}
 	own := len(m.Properties)
 	setDefault(message.PropFirstPopTime, strconv.FormatInt(x.popTime, 10))
 	setDefault(message.PropOriginGroup, group)
+	if protocol.IsDeadLetterTopic(topic) {
+		setDefault(message.PropReadFrom, topic)
+	}
 	limit := b.PropertyLimit
 	if group != x.queue.group {
 		limit -= maxMemberProperty
@@ -391,7 +401,7 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 		// property, so make it a dead letter instead.
 		deadLetter = true
 	}
-	if deadLetter || (!x.uncounted && r.ReconsumeTimes >= s.retries(group)) {
+	if deadLetter || (!x.uncounted && failures >= s.retries(group)) {
 		dead, err := s.d.Topics.EnsureDLQ(group)
 		if err != nil {
 			return m, err

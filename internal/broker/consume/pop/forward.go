@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
+	"github.com/goddard-mq/goddard/internal/broker/deferred/redelivery"
 	"github.com/goddard-mq/goddard/internal/broker/table/retry"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/vsync"
@@ -129,7 +130,7 @@ func (e *expirer) forward(k key, topicSince int64, onlyPops bool) error {
 	for i := range records {
 		r := &records[i]
 		origin, _ := message.FindProperty(r.Properties, message.PropRetryTopic)
-		to := name{k.group, string(origin)}
+		to := name{k.group, cmp.Or(redelivery.LetterTopic(k.topic, r.Properties), string(origin))}
 		if !lite && !onlyPops && !e.Pops(to.group, to.topic) {
 			next = r.QueueOffset
 			break
@@ -150,7 +151,7 @@ func (e *expirer) forward(k key, topicSince int64, onlyPops bool) error {
 		c.visibleAt = r.StoreTimestamp // no copy can be older
 		// Skip a message that an earlier master has already copied. But if an operator has reset the group's offset in
 		// this queue, copy the message anyway: the operator wants it delivered again.
-		if !e.wasReset[k] && e.copiedBefore(c) {
+		if c.repeatsLetter(r) || (!e.wasReset[k] && e.copiedBefore(c)) {
 			continue
 		}
 		pending.Add(1)

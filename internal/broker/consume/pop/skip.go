@@ -157,7 +157,7 @@ func (s *Service) appendDeadLetter(k key, l lease) error {
 	}
 	l.popTime = cmp.Or(l.popTime, s.d.Now())
 	c := &copying{s: s, pending: new(sync.WaitGroup), queue: &queue{key: k}, lease: l, deadLetter: true}
-	if c.message, err = s.copyOf(&r, &c.expiry); err != nil {
+	if c.message, err = s.copyOf(&r, &c.expiry); err != nil || c.repeatsLetter(&r) {
 		return err
 	}
 	c.pending.Add(1)

@@ -118,7 +118,10 @@ func (s *Service) bury(ctx context.Context, j *job) (buried map[int64]bool, err 
 	to := redelivery.Target{Topic: dead.TopicName, StoreHost: s.d.StoreHost(), Reason: reason}
 	results := make(chan result, len(j.offsets))
 	for _, offset := range j.offsets {
-		if m, err := redelivery.Copy(j.records[offset], to, s.d.PropertyLimit()); err != nil {
+		r := j.records[offset]
+		if redelivery.IsOwnLetter(j.group, string(r.Topic), r.Properties) {
+			results <- result{offset: offset, stored: true}
+		} else if m, err := redelivery.Copy(r, to, s.d.PropertyLimit()); err != nil {
 			results <- result{err: err}
 		} else {
 			s.d.Store.Append(m, &waiter{offset: offset, results: results})

@@ -46,7 +46,7 @@ func Copy(r *message.Record, to Target, limit int) (*store.Message, error) {
 	m := &store.Message{
 		Topic: to.Topic, QueueID: to.QueueID, Flag: r.Flag, SysFlag: r.SysFlag,
 		BornTimestamp: r.BornTimestamp, BornHost: r.BornHost, StoreHost: to.StoreHost,
-		ReconsumeTimes: r.ReconsumeTimes + 1, Body: r.Body, Copy: true,
+		ReconsumeTimes: Failures(r) + 1, Body: r.Body, Copy: true,
 	}
 	drop := replaced
 	if to.Level > 0 {
@@ -59,6 +59,9 @@ func Copy(r *message.Record, to Target, limit int) (*store.Message, error) {
 	}
 	p := message.NormalizeProperties(make([]byte, 0, len(r.Properties)+512), r.Properties, drop...)
 	p = message.AppendProperty(p, message.PropRetryTopic, Origin(r))
+	if from := LetterTopic(string(r.Topic), r.Properties); from != "" {
+		p = message.AppendProperty(p, message.PropReadFrom, from)
+	}
 	origin, found := message.FindProperty(r.Properties, message.PropOriginID)
 	if !found {
 		origin = message.AppendOffsetID(nil, r.StoreHost, r.PhysicalOffset)
@@ -86,6 +89,7 @@ func Copy(r *message.Record, to Target, limit int) (*store.Message, error) {
 var (
 	replaced = []string{
 		message.PropDelay, message.PropWait, message.PropRetryTopic, message.PropOriginID, message.PropFailureReason, message.PropCRC32,
+		message.PropReadFrom,
 	}
 	replacedByDelay = append(replaced[:len(replaced):len(replaced)], message.PropRealTopic, message.PropRealQueueID,
 		message.PropTimerDelaySec, message.PropTimerDelayMs, message.PropTimerDeliverMs, message.PropStartDeliverTime)

@@ -19,7 +19,7 @@ import (
 var expendable = []string{
 	message.PropTimerEnqueueMs, message.PropTimerDequeueMs, message.PropTimerRollTimes, message.PropFailureReason, message.PropRealTopic, message.PropRealQueueID, message.PropDelay, message.PropWait,
 	message.PropReconsumeTime, message.PropMaxReconsumeTimes, message.PropConsumeStart, message.PropMinOffset, message.PropMaxOffset,
-	message.PropCluster, message.PropRegion, message.PropTraceOn, message.PropOriginID, message.PropRetryTopic,
+	message.PropCluster, message.PropRegion, message.PropTraceOn, message.PropOriginID, message.PropReadFrom, message.PropRetryTopic,
 }
 
 // address are the properties that say where a message in SCHEDULE_TOPIC_XXXX or rmq_sys_wheel_timer is delivered.
