@@ -227,7 +227,7 @@ type consumerConfig struct {
 func defaultConsumer() consumerConfig {
 	return consumerConfig{
 		cluster:        defaultCluster(),
-		pull:           defaultPull(Latest()),
+		pull:           defaultPull(defaultStart),
 		strategy:       assign.Average{},
 		concurrency:    20,
 		commitInterval: 5 * time.Second,

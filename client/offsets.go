@@ -53,13 +53,18 @@ func (s *session) offsetByTime(ctx context.Context, q Queue, ms int64) (int64, e
 
 // committed returns the stored offset of a consumer group in the queue q, and whether the group has one.
 func (s *session) committed(ctx context.Context, group string, q Queue) (offset int64, found bool, err error) {
+	return s.groupOffset(ctx, group, q, false)
+}
+
+// groupOffset is like committed. With noChoice, it also finds the oldest message if the group is the topic's first.
+func (s *session) groupOffset(ctx context.Context, group string, q Queue, noChoice bool) (offset int64, found bool, err error) {
 	op := "progress of group " + group + " in queue " + q.String()
 	b, _ := s.broker(q)
 	addr := b.Addr(protocol.MasterID)
 	// Unlike a Java client, leave the request field SetZeroIfNotFound false. With true, the broker may answer 0 instead
 	// of "not found". A new group would then start at the oldest message, even with StartAt(Latest()).
 	resp, err := s.callWithTimeout(ctx, op, addr, newBrokerRequest(protocol.QueryConsumerOffset, q.Broker, &protocol.QueryOffsetHeader{
-		ConsumerGroup: []byte(group), Topic: []byte(q.Topic), QueueID: int32(q.ID),
+		ConsumerGroup: []byte(group), Topic: []byte(q.Topic), QueueID: int32(q.ID), NoChoice: noChoice,
 	}), protocol.QueryNotFound)
 	if err != nil || resp.Code == protocol.QueryNotFound {
 		return -1, false, err

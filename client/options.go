@@ -177,7 +177,8 @@ func CallTimeout(d time.Duration) Option {
 // StartAt sets the position where reading starts. RocketMQ calls this setting consumeFromWhere.
 //   - A [Reader] starts at this position in every queue. Its default is [Beginning].
 //   - A [Consumer] or [SimpleConsumer] uses it only in queues for which its group has no stored progress. Their default
-//     is [Latest].
+//     is like [Latest], except that the first group of a topic starts at its oldest message. That exception needs
+//     Goddard's brokers, and does not apply with [Broadcast].
 //
 // # Queues that appear while a client runs
 //

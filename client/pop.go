@@ -95,6 +95,7 @@ func (c *SimpleConsumer) pop(ctx context.Context, op string, from *popTurn, n in
 	}
 	if c.cfg.pull.start.kind == startLatest {
 		h.InitMode = protocol.PopFromMax
+		h.ChoseEnd = !c.cfg.pull.start.unchosen
 	}
 	if h.Order {
 		h.AttemptID = cmp.Or(from.failedAttemptID, message.NewUniqueID())

@@ -371,6 +371,11 @@ func (c *Consumer) groupStart(ctx context.Context, q Queue) (offset int64, found
 		return offset, found, err
 	}
 	start := c.cfg.pull.start
+	if start.unchosen && !c.cfg.broadcast && !protocol.IsRetryTopic(q.Topic) {
+		if offset, first, err := c.s.groupOffset(ctx, c.cfg.group, q, true); err != nil || first {
+			return offset, false, err
+		}
+	}
 	switch {
 	case protocol.IsRetryTopic(q.Topic):
 		start = Beginning()

@@ -44,7 +44,7 @@ type SimpleConsumer struct {
 // NewSimpleConsumer returns a consumer that belongs to the given consumer group and receives the messages of one topic.
 // It connects to servers on the first call of Receive. If options are invalid, the error names all of them.
 func NewSimpleConsumer(group, topic string, options ...SimpleConsumerOption) (*SimpleConsumer, error) {
-	cfg := simpleConfig{cluster: defaultCluster(), pull: defaultPull(Latest())}
+	cfg := simpleConfig{cluster: defaultCluster(), pull: defaultPull(defaultStart)}
 	for _, o := range options {
 		o.applySimple(&cfg)
 	}

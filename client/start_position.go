@@ -13,6 +13,8 @@ type Start struct {
 	kind   startKind
 	offset int64
 	at     time.Time
+	// unchosen is true for the default of consumers, with which a topic's first group gets the stored messages.
+	unchosen bool
 }
 
 type startKind uint8
@@ -30,6 +32,9 @@ func Beginning() Start { return Start{kind: startBeginning} }
 
 // Latest returns the position after the newest message.
 func Latest() Start { return Start{kind: startLatest} }
+
+// defaultStart is the position of a consumer without the option StartAt.
+var defaultStart = Start{kind: startLatest, unchosen: true}
 
 // AtOffset returns the position of the message with the given queue offset.
 //

@@ -23,6 +23,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/broker/consume/broadcast"
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary"
+	"github.com/goddard-mq/goddard/internal/broker/consume/firstgroup"
 	"github.com/goddard-mq/goddard/internal/broker/consume/grouprate"
 	"github.com/goddard-mq/goddard/internal/broker/consume/growth"
 	"github.com/goddard-mq/goddard/internal/broker/consume/inorder"
@@ -50,6 +51,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/replica/role"
 	"github.com/goddard-mq/goddard/internal/broker/replica/upgrade"
 	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/state/binding"
 	"github.com/goddard-mq/goddard/internal/broker/state/history"
 	"github.com/goddard-mq/goddard/internal/broker/state/inventory"
 	"github.com/goddard-mq/goddard/internal/broker/state/learnt"
@@ -148,6 +150,8 @@ type Broker struct {
 	pop          *pop.Service
 	readers      *readers.List
 	newQueues    *newqueue.Starter
+	firstGroups  *firstgroup.Rule
+	bindings     *binding.Table
 
 	// The following parts connect to name servers, controllers and other brokers.
 	client        *remoting.Client // sends every request that is not a registration, including heartbeats
@@ -235,6 +239,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.shareKeptLimits,
 		b.createRegistrar,
 		b.createIsolation,
+		b.createBindings,
 		b.addLocalTables,
 		b.openLedger,
 		b.openProvenance,
@@ -255,6 +260,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.openCanary,
 		b.createGrowth,
 		b.createPermits,
+		b.createFirstGroups,
 		b.createBroadcastOffsets,
 		b.createBroadcasts,
 		b.createStarter,
@@ -374,6 +380,7 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 		Created: func(c *topic.Config) {
 			b.state.TopicCreated(c.TopicName, c.ReadQueueNums)
 			b.coordinated.Rosters.TopicCreated(c.TopicName)
+			b.bindings.Created(c)
 			b.newQueues.Created(c)
 		},
 		Expanding: b.newQueues.Expanding,

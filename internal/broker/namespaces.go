@@ -12,6 +12,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/broker/replica/isolation"
+	"github.com/goddard-mq/goddard/internal/broker/state/binding"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/sleep"
@@ -23,8 +24,15 @@ func (b *Broker) newNamespaceEdge() *namespace.Edge {
 	return &namespace.Edge{
 		Mode:        b.NamespaceMode,
 		RetryGroups: func(topic string) []string { return b.retries.GroupsOf(topic) },
+		Bind:        func(name, topic string, creates bool) error { return b.bindings.Claim(name, topic, creates) },
 		Logger:      b.log,
 	}
+}
+
+// createBindings creates the table that binds topics to namespaces while these are off.
+func (b *Broker) createBindings(context.Context, *Deps) error {
+	b.bindings = binding.New(binding.Deps{State: b.state, Learnt: b.learnt, Topics: b.topics, Mode: b.NamespaceMode})
+	return nil
 }
 
 // NamespaceMode returns how the broker treats a client that names a namespace. It does not block.

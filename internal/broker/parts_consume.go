@@ -19,6 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/broadcast"
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary"
 	"github.com/goddard-mq/goddard/internal/broker/consume/coordinate"
+	"github.com/goddard-mq/goddard/internal/broker/consume/firstgroup"
 	"github.com/goddard-mq/goddard/internal/broker/consume/growth"
 	"github.com/goddard-mq/goddard/internal/broker/consume/inorder"
 	"github.com/goddard-mq/goddard/internal/broker/consume/lite"
@@ -48,6 +49,7 @@ func (b *Broker) createBroadcasts(_ context.Context, d *Deps) error {
 		Clients:     b.members,
 		Offsets:     b.offsets,
 		Subgroups:   b.subgroups,
+		Learnt:      b.learnt,
 		Store:       b.store,
 		Now:         func() int64 { return now().UnixMilli() },
 		SaveOffsets: b.state.SaveOffsets,
@@ -56,6 +58,9 @@ func (b *Broker) createBroadcasts(_ context.Context, d *Deps) error {
 	})
 	b.broadcasts = s
 	b.state.Add(state.Component{
+		Name:    "messages of departed members of deliver.to=all",
+		Pending: s.UnreadOfDeparted,
+	}, state.Component{
 		Name: "members of broadcasting groups",
 		Lead: s.Lead,
 		Run:  s.Run,
@@ -327,11 +332,12 @@ func pullSettings(c *Config) consume.Settings {
 // createBroadcastOffsets creates the table that follows the pulls of clients in broadcasting mode.
 func (b *Broker) createBroadcastOffsets(context.Context, *Deps) error {
 	b.broadcast = offset.NewBroadcast(offset.BroadcastOptions{
-		Offsets:   b.offsets,
-		Online:    b.isMemberID,
-		Queues:    b.store,
-		Expiry:    func() time.Duration { return b.cfg.Load().Offsets.BroadcastExpiry },
-		MaxExpiry: func() time.Duration { return b.cfg.Load().Offsets.BroadcastMaxExpiry },
+		Offsets:    b.offsets,
+		Online:     b.isMemberID,
+		Queues:     b.store,
+		FirstGroup: b.firstGroups.Start,
+		Expiry:     func() time.Duration { return b.cfg.Load().Offsets.BroadcastExpiry },
+		MaxExpiry:  func() time.Duration { return b.cfg.Load().Offsets.BroadcastMaxExpiry },
 	})
 	b.state.Add(state.Component{
 		Name:        "offsets of broadcasting consumers",
@@ -423,6 +429,22 @@ func (b *Broker) connectReaders(context.Context, *Deps) error {
 	return nil
 }
 
+// createFirstGroups creates the rule by which the first group of a topic gets its stored messages.
+func (b *Broker) createFirstGroups(context.Context, *Deps) error {
+	b.firstGroups = firstgroup.New(firstgroup.Deps{
+		State:   b.state,
+		Store:   b.store,
+		Format:  b.format,
+		Learnt:  b.learnt,
+		Topics:  b.topics,
+		Offsets: b.offsets,
+		Members: b.members,
+		Enabled: func() bool { return b.cfg.Load().Store.Retention.HoldUnread },
+		Refusal: b.refusal,
+	})
+	return nil
+}
+
 // createStarter creates the part that gives consumer groups their offsets in new queues.
 func (b *Broker) createStarter(_ context.Context, d *Deps) error {
 	b.newQueues = newqueue.New(newqueue.Deps{
@@ -440,6 +462,12 @@ func (b *Broker) createStarter(_ context.Context, d *Deps) error {
 		Members:    b.members,
 		Local:      b.readers,
 		Broadcasts: b.broadcasts,
+		Adopt: func(topic string, past *protocol.TopicReaders) {
+			if past.HadGroup {
+				b.firstGroups.NoteHadGroup(topic)
+			}
+			b.bindings.Adopt(topic, past.Namespaces)
+		},
 		Define: func(c *group.Config) error {
 			if refusal := b.refusal(); refusal != nil {
 				return refusal

@@ -39,6 +39,7 @@ func (b *Broker) openPop(_ context.Context, d *Deps) error {
 		Permits:       b.permits,
 		Divider:       b.canary.Divider(),
 		NewQueues:     b.newQueues,
+		First:         b.firstGroups,
 		Broadcast:     b.broadcasts,
 		Traces:        b.newPopTraces(),
 		Log:           popLog{b.state, b.format},

@@ -44,6 +44,7 @@ type cluster struct {
 
 	localNamespaces func() namespace.Mode
 	namespaces      *lookup.Cache[struct{}, bool] // the setting enableNamespaces of the brokers in other processes
+	bindings        *lookup.Cache[bindingQuery, *protocol.Error]
 }
 
 // groupKey names a group, and the topic whose brokers are asked for its settings. Without a topic, all brokers are asked.
@@ -74,6 +75,7 @@ func newCluster(nameServers route.Addresses, d Deps, t *tasks, requests remoting
 	c.attributes = newCache(t, c.fetchAttributes)
 	c.localNamespaces = d.LocalNamespaces
 	c.namespaces = newCache(t, c.fetchNamespaces)
+	c.bindings = newCache(t, c.fetchBinding)
 	c.limits, c.profiles = newCache(t, c.fetchLimits), newCache(t, c.fetchProfile)
 	return c
 }
@@ -87,6 +89,7 @@ func (c *cluster) forgetUnused(now time.Time) {
 	c.groups.ForgetUnused(now)
 	c.limits.ForgetUnused(now)
 	c.profiles.ForgetUnused(now)
+	c.bindings.ForgetUnused(now)
 }
 
 func (c *cluster) remoteAt(name, addr string) *remote {

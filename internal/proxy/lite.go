@@ -31,6 +31,9 @@ func (s *service) syncLite(ctx context.Context, req *pb.SyncLiteSubscriptionRequ
 	if err != nil {
 		return err
 	}
+	if err := s.checkBinding(ctx, req, req.Topic.Name); err != nil {
+		return err
+	}
 	action, known := pb.LiteSubscriptionAction_name[int32(req.Action)]
 	if !known {
 		return refuse(pb.Code_BAD_REQUEST, "action %d is unknown", req.Action)

@@ -97,6 +97,9 @@ func (s *service) UpdateOffset(ctx context.Context, req *pb.UpdateOffsetRequest)
 		err = errNegativeOffset
 	}
 	if err == nil {
+		err = s.checkBinding(ctx, req, q.Topic.Name)
+	}
+	if err == nil {
 		err = s.withQueue(ctx, q, func(b *remote) error {
 			_, err := b.call(ctx, &remoting.Command{Code: protocol.UpdateConsumerOffset, Header: &protocol.UpdateOffsetHeader{
 				ConsumerGroup: []byte(req.Group.Name), Topic: []byte(q.Topic.Name), QueueID: q.Id, CommitOffset: req.Offset, HasQueueID: true, HasOffset: true,
@@ -158,6 +161,9 @@ func pullWithin(ctx context.Context, b *remote, h protocol.PullRequest, memory *
 // pull returns messages and the next offset, which is -1 if it is not known.
 func (s *service) pull(call context.Context, req *pb.PullMessageRequest, memory *budget.Reservation) (records []message.Record, next int64, err error) {
 	h, tags, err := s.checkPull(call, req)
+	if err == nil {
+		err = s.checkBinding(call, req, req.MessageQueue.Topic.Name)
+	}
 	if err != nil {
 		return nil, -1, err
 	}

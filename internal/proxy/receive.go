@@ -136,6 +136,9 @@ func (s *service) checkReceive(ctx context.Context, req *pb.ReceiveMessageReques
 	if r.until, err = s.pollEnd(ctx, req.LongPollingTimeout); err != nil {
 		return nil, err
 	}
+	if err := s.checkBinding(ctx, req, topic); err != nil {
+		return nil, err
+	}
 	group, err := s.cluster.groups.Get(ctx, groupKey{req.Group.Name, topic}, recent)
 	if err != nil {
 		return nil, err

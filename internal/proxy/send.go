@@ -23,6 +23,9 @@ import (
 func (s *service) SendMessage(ctx context.Context, req *pb.SendMessageRequest) (*pb.SendMessageResponse, error) {
 	from, outgoing, err := s.checkSend(ctx, req.Messages)
 	if err == nil {
+		err = s.checkBinding(ctx, req, outgoing[0].topic)
+	}
+	if err == nil {
 		err = s.limits.send(ctx, req)
 	}
 	if err != nil {

@@ -5,6 +5,7 @@ package namespace
 
 import (
 	"log/slog"
+	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -37,7 +38,7 @@ type Mode uint8
 
 // These are the values of Mode.
 const (
-	Off Mode = iota // namespaces are ignored, with a warning
+	Off Mode = iota // namespaces are ignored, with a warning; but see Edge.Claim
 	On
 	// Unknown is the mode of a name server without brokers, from which it would learn the setting. It ignores
 	// namespaces without a warning.
@@ -78,12 +79,19 @@ type Edge struct {
 	Mode func() Mode
 	// RetryGroups returns the consumer groups that own a retry topic, or nil if they are unknown. It may be nil.
 	RetryGroups func(topic string) []string
-	Logger      *slog.Logger
-	ignored     faultlog.Fault
+	// Bind is called in the mode Off for each topic that a namespace uses, and returns why it must not. creates is true
+	// if the request can auto-create the topic. Bind may be nil.
+	Bind       func(namespace, topic string, creates bool) error
+	Logger     *slog.Logger
+	ignored    faultlog.Fault
+	hasIgnored atomic.Bool
 }
 
 // WarnIgnored logs that the namespace of the client at addr is ignored, at most once a minute.
 func (e *Edge) WarnIgnored(namespace, addr string) {
+	if !e.hasIgnored.Load() {
+		e.hasIgnored.Store(true)
+	}
 	e.ignored.Failed(e.Logger, slog.LevelWarn,
 		"a client names a namespace, which is ignored, so all namespaces share their topics and groups: "+
 			"set "+Setting+"=true on all brokers to keep them apart",

@@ -71,7 +71,10 @@ func shortTopicList(t *translation, b *protocol.TopicList) {
 	b.Layouts = slices.DeleteFunc(b.Layouts, func(l protocol.TopicLayout) bool { return len(l.Topics) == 0 })
 }
 
-func shortGroupList(t *translation, b *protocol.GroupList) { b.GroupList = shortNames(t, b.GroupList) }
+func shortGroupList(t *translation, b *protocol.GroupList) {
+	b.GroupList = shortNames(t, b.GroupList)
+	b.Departed = nil // Only programs that write full names ask for it.
+}
 
 func shortLocks(t *translation, b *protocol.LockBatchResponse) {
 	for i := range b.LockOKMQSet {

@@ -105,7 +105,11 @@ func (r *Router) ServeCommand(x *remoting.Exchange) {
 			return
 		}
 	}
-	if err := r.gate.admit(x, route); err != nil {
+	err := r.gate.admit(x, route)
+	if err == nil {
+		err = r.gate.Namespaces.Claim(&x.Request)
+	}
+	if err != nil {
 		r.refuse(x, err)
 		return
 	}

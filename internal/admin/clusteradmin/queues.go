@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
@@ -301,27 +302,30 @@ func setQueues(ctx context.Context, a *admin.Conn, c *topicadmin.QueueChange, re
 
 // NotEmptyError is returned for queues that cannot be removed yet.
 type NotEmptyError struct {
-	Unread    map[string]int64 // messages by group; "" if the topic has no group
-	LastWrite time.Time        // when the last message was stored in one of the queues; zero if there is none
+	Unread map[string]int64 // messages by group; "" if the topic has no group
+	// Departed has the further messages that wait for departed members of deliver.to=all, by group.
+	Departed  map[string]int64
+	LastWrite time.Time // when the last message was stored in one of the queues; zero if there is none
 }
 
 // Error names the groups.
 func (e *NotEmptyError) Error() string {
-	if len(e.Unread) == 0 {
+	if len(e.Unread)+len(e.Departed) == 0 {
 		return "the queues received a message at " + e.LastWrite.Format(time.RFC3339)
 	}
-	text := ""
+	var parts []string
 	for _, g := range admin.SortedKeys(e.Unread) {
-		if text != "" {
-			text += ", "
-		}
-		if g == "" {
-			text += fmt.Sprintf("no group consumes the topic, and the queues have %d messages", e.Unread[g])
-		} else {
-			text += fmt.Sprintf("group %s has %d messages to consume", g, e.Unread[g])
+		if g != "" {
+			parts = append(parts, fmt.Sprintf("group %s has %d messages to consume", g, e.Unread[g]))
+		} else if len(e.Departed) == 0 {
+			parts = append(parts, fmt.Sprintf("no group consumes the topic, and the queues have %d messages", e.Unread[g]))
 		}
 	}
-	return text
+	for _, g := range admin.SortedKeys(e.Departed) {
+		parts = append(parts, fmt.Sprintf("%d messages wait for departed members of group %s until these return or reach its member.expiry",
+			e.Departed[g], g))
+	}
+	return strings.Join(parts, ", ")
 }
 
 // RemoveQueues is the second phase: it removes the queues when every group has consumed them and no producer has written to them for
@@ -387,6 +391,9 @@ func removable(ctx context.Context, a *admin.Conn, topic string, changes []topic
 		return nil, err
 	}
 	e := &NotEmptyError{Unread: map[string]int64{}}
+	if e.Departed, err = departedIn(ctx, a, cluster, topic, changes); err != nil {
+		return nil, err
+	}
 	ends := map[groupadmin.QueueRef]int64{}
 	last := int64(0)
 	for q, s := range stats {
@@ -427,8 +434,33 @@ func removable(ctx context.Context, a *admin.Conn, topic string, changes []topic
 	if last > 0 {
 		e.LastWrite = time.UnixMilli(last)
 	}
-	if len(e.Unread) > 0 || time.Since(e.LastWrite) < quiet {
+	if len(e.Unread)+len(e.Departed) > 0 || time.Since(e.LastWrite) < quiet {
 		return nil, e
 	}
 	return ends, nil
+}
+
+// departedIn returns NotEmptyError.Departed for the queues that will be removed.
+func departedIn(ctx context.Context, a *admin.Conn, t admin.Target, topic string, changes []topicadmin.QueueChange) (map[string]int64, error) {
+	masters, err := a.MastersOfTopic(ctx, t, topic) // There may have been a failover since the plan.
+	if err != nil {
+		return nil, err
+	}
+	departed := map[string]int64{}
+	for _, b := range masters {
+		i := slices.IndexFunc(changes, func(c topicadmin.QueueChange) bool { return c.Broker.Name == b.Name })
+		if i < 0 {
+			continue
+		}
+		backlogs, err := topicadmin.DepartedBacklogs(ctx, a, b, topic)
+		if err != nil {
+			return nil, err
+		}
+		for _, waiting := range backlogs {
+			if waiting.QueueID >= changes[i].To {
+				departed[waiting.Group] += waiting.Messages
+			}
+		}
+	}
+	return departed, nil
 }

@@ -58,6 +58,8 @@ const (
 	NoProgress     Kind = protocol.UnattendedInFlight
 	DeadLetters    Kind = protocol.UnattendedLetters
 	GroupStopped   Kind = "group_stopped"
+
+	MixedNamespaces Kind = "mixed_namespaces"
 )
 
 // Kinds returns all kinds.
@@ -69,6 +71,7 @@ func Kinds() []Kind {
 		SendsRefused, SendsFailed, TopicRefused, DiskFull, DiskTooSmall, TierLate, BackupLate, MirrorStopped, MirrorConflict,
 		MirrorBehind, Certificate, Unprotected, UpgradeOpen, Undecided, NoMembers, NoProgress, DeadLetters, GroupStopped,
 		OpenToNetwork, Unregistered, Unasked, MessagesLost, Unconfirmed, BadCertificate, PlainLogins,
+		MixedNamespaces,
 	}
 	for _, fault := range protocol.FaultKinds {
 		kinds = append(kinds, Kind(fault))

@@ -214,6 +214,7 @@ func (j *judgement) sends(n *clusteradmin.NodeInfo, title string) {
 		j.add(TopicRefused, Error, OfTopic, topic, "topic describe "+admin.ShellWord(topic),
 			j.Say("%s refuses sends to topic %s, because unread messages fill the disk: %s", n.Name, topic, protocol.HoldRemedy(topic)))
 	}
+	j.mixedNamespaces(n)
 	if count := int64(n.Number(protocol.UnaskedKey)); count > 0 {
 		j.add(Unasked, Warning, OfCluster, n.Name, "transaction list",
 			j.Say("Transactions that %s cannot ask any producer about: %d, most of them of producer group %s. Start a producer of that group. Some clients connect only with their first send.",
@@ -223,6 +224,17 @@ func (j *judgement) sends(n *clusteradmin.NodeInfo, title string) {
 		j.add(Undecided, Warning, OfCluster, n.Name, "transaction resume --help",
 			j.Say("Transactions that %s has given up in the last %d minutes, because no producer decided them: %d.",
 				title, protocol.RecentMinutes, count)).count = count
+	}
+}
+
+// mixedNamespaces adds the topics that two namespaces use at a broker without enableNamespaces.
+func (j *judgement) mixedNamespaces(n *clusteradmin.NodeInfo) {
+	for word := range strings.FieldsSeq(n.Table[protocol.MixedNamespacesKey]) {
+		if names := strings.Split(word, ","); len(names) == 3 {
+			j.add(MixedNamespaces, Warning, OfTopic, names[0], "topic describe "+admin.ShellWord(names[0]),
+				j.Say("The namespaces %s and %s share the messages of topic %s, because %s ignores namespaces. Give each its own topic, or turn namespaces on.",
+					names[1], names[2], names[0], n.Name))
+		}
 	}
 }
 

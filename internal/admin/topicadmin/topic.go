@@ -385,9 +385,27 @@ func TopicStats(ctx context.Context, a *admin.Conn, t admin.Target, topic string
 func TopicGroups(ctx context.Context, a *admin.Conn, t admin.Target, topic string) ([]string, error) {
 	lists, err := groupLists(ctx, a, t, topic)
 	if err == nil && slices.ContainsFunc(lists, func(l *protocol.GroupList) bool { return l != nil && l.Incomplete }) {
-		err = protocol.Errorf(protocol.NoPermission, "groups outside of your namespace also read topic %s: ask an administrator", topic)
+		err = hiddenGroups(topic)
 	}
 	return groupsIn(lists), err
+}
+
+func hiddenGroups(topic string) error {
+	return protocol.Errorf(protocol.NoPermission, "groups outside of your namespace also read topic %s: ask an administrator", topic)
+}
+
+// DepartedBacklogs returns what waits in a topic at one broker only for departed members of groups with deliver.to=all.
+// That is no part of their lag. It fails like TopicGroups.
+func DepartedBacklogs(ctx context.Context, a *admin.Conn, b admin.Broker, topic string) ([]protocol.DepartedBacklog, error) {
+	req := &remoting.Command{Code: protocol.QueryTopicConsumeByWho, Header: header.Of(&protocol.TopicGroupsHeader{Topic: topic, Departed: true})}
+	list, err := admin.Fetch[protocol.GroupList](ctx, a, b.Addr, req, "the groups of topic "+topic)
+	if err != nil {
+		return nil, err
+	}
+	if list.Incomplete {
+		return nil, hiddenGroups(topic)
+	}
+	return list.Departed, nil
 }
 
 // VisibleTopicGroups is like TopicGroups, but leaves out the groups that the user may not see.

@@ -96,7 +96,7 @@ const (
 	LimitTransactions Limit = "transactions" // the time that all checks of a transaction take
 	LimitLite         Limit = "lite"         // the time after which an idle lite topic is deleted
 	LimitQueues       Limit = "queues"       // the number of readable queues
-	LimitMembers      Limit = "members"      // the time for which a departed member of a group with deliver.to=all keeps its place
+	LimitMembers      Limit = "members"      // the time for which messages wait for a departed member of a group with deliver.to=all
 	LimitBroadcast    Limit = "broadcast"    // the time for which the broker keeps the offsets of a client in broadcasting mode
 )
 

@@ -54,6 +54,7 @@ const (
 	ErrNoMemory         Cause = budget.Refusal
 	ErrTopicFull        Cause = "unread messages of this topic fill the disk" // the broker still accepts other topics
 	ErrDeliversToAll    Cause = "has deliver.to=all, so its members cannot share queues"
+	ErrOtherNamespace   Cause = "belongs to another namespace"
 	ErrTimerDelivered   Cause = "the message is already delivered or is being delivered"
 	ErrTimerCancelled   Cause = "the message was already cancelled, or is being cancelled"
 )

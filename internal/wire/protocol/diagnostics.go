@@ -19,6 +19,7 @@ const (
 	UndecidedKey        = "undecidedTransactions" // transactions that the master has given up within RecentMinutes
 	UnaskedKey          = "unaskedTransactions"   // transactions whose check is overdue, because no producer can be asked
 	UnaskedGroupKey     = "unaskedProducerGroup"  // the producer group with most of these
+	MixedNamespacesKey  = "mixedNamespaces"       // topics that two namespaces use, as words of the form TOPIC,NAMESPACE,NAMESPACE
 	IncompleteQueuesKey = "incompleteQueues"      // queues of which the segments lack messages
 	NeededSlavesKey     = "neededSlaves"          // slaves for which a SYNC_MASTER without controllers waits
 	FailedSendKey       = "failedSendTimestamp"   // time at which the broker has noticed its last failed send, in ms

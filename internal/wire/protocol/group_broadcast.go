@@ -22,7 +22,7 @@ const (
 	DeliverToAll  = "all"
 )
 
-// AttrMemberExpiry is the attribute that says for how long a broker keeps the progress of a member that has left a
+// AttrMemberExpiry is the attribute that says for how long a broker keeps the messages of a member that has left a
 // group with deliver.to=all.
 const AttrMemberExpiry = "member.expiry"
 

@@ -89,6 +89,8 @@ type GroupList struct {
 	ReadInOrder bool `json:"readInOrder,omitempty"`
 	// Incomplete is set if groups are left out, because the user is confined to another namespace. Only Goddard sets it.
 	Incomplete bool `json:"incomplete,omitempty"`
+	// Departed is set only on request, see TopicGroupsHeader. Its groups need not be in GroupList.
+	Departed []DepartedBacklog `json:"departed,omitempty"`
 }
 
 // SendRefusalKey names, in the extended state of a master, the reason why it refuses all sends. It is absent while the

@@ -11,6 +11,8 @@ type QueryOffsetHeader struct {
 	Topic             []byte
 	QueueID           int32
 	SetZeroIfNotFound bool // default true
+	// NoChoice asks for the start of a topic's first group although SetZeroIfNotFound is false. Goddard only.
+	NoChoice bool
 }
 
 // Decode reads the fields, which the slices alias. The error is a *header.FieldError.
@@ -30,6 +32,8 @@ func (h *QueryOffsetHeader) Decode(f header.Fields) error {
 			h.QueueID = r.int32(v)
 		case "setZeroIfNotFound":
 			h.SetZeroIfNotFound = r.bool(v)
+		case "goddardNoChoice":
+			h.NoChoice = r.bool(v)
 		}
 	}
 	requireNames(&r, h.ConsumerGroup, h.Topic)
@@ -103,6 +107,9 @@ func (h *QueryOffsetHeader) EncodeFields(w header.Writer) {
 	w.Bytes("topic", h.Topic)
 	w.Int32("queueId", h.QueueID)
 	w.Bool("setZeroIfNotFound", h.SetZeroIfNotFound)
+	if h.NoChoice {
+		w.Bool("goddardNoChoice", true)
+	}
 }
 
 // QueueHeader is the header of GET_MAX_OFFSET (30), GET_MIN_OFFSET (31) and GET_EARLIEST_MSG_STORETIME (32).

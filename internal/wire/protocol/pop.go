@@ -31,6 +31,8 @@ type PopHeader struct {
 	Order         bool   `header:"order"`
 	AttemptID     string `header:"attemptId,omitempty"`  // an ordered pop with the same id gets the same messages again
 	ClientAddr    string `header:"clientAddr,omitempty"` // Goddard only: ip:port of the client behind a proxy, for traces
+	// ChoseEnd says that the application has chosen PopFromMax, which otherwise counts as no choice. Goddard only.
+	ChoseEnd bool `header:"goddardChoseEnd,omitempty"`
 	// OneKey limits the response to the messages of one key, if the group orders by key. Goddard only.
 	OneKey bool `header:"oneKey,omitempty"`
 	// RetriesOnly reads only the retry topics of POP, for a group that now pulls the topic itself. Goddard only.

@@ -23,6 +23,10 @@ type TopicReaders struct {
 	Members []TopicMember `json:"members"`
 	// Broadcasters has the connected clients in the mode BROADCASTING, which keep their own offsets.
 	Broadcasters []Broadcaster `json:"broadcasters,omitempty"`
+	// HadGroup is true if the offsets of a group in the topic were deleted, so that it has no first group any more.
+	HadGroup bool `json:"hadGroup,omitempty"`
+	// Namespaces has the namespace that uses the topic at a broker without enableNamespaces, or * if several do.
+	Namespaces []string `json:"namespaces,omitempty"`
 	// Definitions has the settings of all groups with a Delivery and of their bases, whichever topics they read. They
 	// are in the order in which a broker must create them.
 	Definitions []*SubscriptionGroupConfig `json:"definitions"`
@@ -44,6 +48,22 @@ type TopicMember struct {
 	Filter int64 `json:"filter,omitempty"`
 	// Departed is true if the client is gone, or no longer reads the topic.
 	Departed bool `json:"departed,omitempty"`
+	// Expired is true if the member has been away for member.expiry. It has its place, but no message waits for it.
+	Expired bool `json:"expired,omitempty"`
+}
+
+// TopicGroupsHeader is the header of QUERY_TOPIC_CONSUME_BY_WHO.
+type TopicGroupsHeader struct {
+	Topic string `header:"topic,required"`
+	// Departed is true if the response must have GroupList.Departed. Goddard only.
+	Departed bool `header:"goddardDeparted,omitempty"`
+}
+
+// DepartedBacklog is what waits in a queue only for departed members of a group with deliver.to=all.
+type DepartedBacklog struct {
+	Group    string `json:"group"`
+	QueueID  int32  `json:"queueId"`
+	Messages int64  `json:"messages"`
 }
 
 // Delivery returns the attribute that makes a group a lane, a broadcasting group or a lite group, as "key=value". It

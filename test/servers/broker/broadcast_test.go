@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker"
+	"github.com/goddard-mq/goddard/internal/broker/consume/broadcast"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -99,7 +100,8 @@ func TestBroadcastRetriesAndDeadLetters(t *testing.T) {
 
 func TestBroadcastHostReturnsAndExpires(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		p := start(t).popper(deliverToAll)
+		clock := newClock()
+		p := startWith(t, testConfig(t), clock.set).popper(deliverToAll)
 		first := p.begins("a@1")
 		p.sends("done missed")
 		first.ack(first.gets("done")...)
@@ -113,10 +115,15 @@ func TestBroadcastHostReturnsAndExpires(t *testing.T) {
 
 		p.sends("lost")
 		time.Sleep(7 * time.Minute)
+		if n := len(p.Probe().Subgroups.All()); n != 2 {
+			t.Errorf("%d expired members have their places, want 2", n)
+		}
+		clock.pass(broadcast.KeptFor)
+		time.Sleep(time.Minute)
 		offsets := string(p.success(protocol.GetAllConsumerOffset, nil).Body)
 		leases := string(p.success(protocol.GetState, ext{"table": "pop"}).Body)
 		if n := len(p.Probe().Subgroups.All()); n > 0 || strings.Contains(offsets+leases, p.groupName+"#") {
-			t.Errorf("after the expiry, there are %d members, the offsets %s and the leases %q", n, offsets, leases)
+			t.Errorf("long after the expiry, there are %d members, the offsets %s and the leases %q", n, offsets, leases)
 		}
 		p.begins("a@3")
 	})

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
@@ -233,7 +234,7 @@ func TestMemberMissesNothingWhileItsBrokerIsDown(t *testing.T) {
 	})
 }
 
-func TestDepartedMemberReadsARecreatedTopicUntilItExpires(t *testing.T) {
+func TestDepartedMemberReadsARecreatedTopicAlsoAfterItsExpiry(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		s, _ := startSites(t)
 		s.gets("h@1", "A", "")
@@ -244,10 +245,62 @@ func TestDepartedMemberReadsARecreatedTopicUntilItExpires(t *testing.T) {
 		s.gets("h@2", "A", "m")
 		s.send("A", "missed")
 		time.Sleep(3 * time.Minute)
-		if left := s.server.Probe().Subgroups.All(); len(left) > 0 {
-			t.Errorf("%d members have not expired", len(left))
-		}
-		s.gets("h@3", "A", "")
+		s.gets("h@3", "A", "missed")
+	})
+}
+
+// holds checks how many messages of the topic A retention keeps for the group, and a drain waits for.
+func (s site) holds(want int64) {
+	s.Helper()
+	p := s.server.Probe()
+	unread, awaited := p.View.Readers.Unread(p.Topics.Get("A"))["G"].Messages(), p.Broadcasts.UnreadOfDeparted()
+	if unread != want || awaited != want {
+		s.Errorf("retention keeps %d messages and a drain waits for %d, want %d", unread, awaited, want)
+	}
+}
+
+func TestExpiryEndsTheHoldButKeepsThePlace(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s, _ := startSites(t)
+		s.gets("h@1", "A", "")
+		s.send("A", "a")
+		depart()
+		s.holds(1)
+		time.Sleep(3 * time.Minute)
+		s.holds(0)
+		s.setQueues("A", 2)
+		s.send("A", "b")
+		s.server.Stop()
+		s.server.Start()
+		depart()
+		s.holds(0)
+
+		s.gets("h@2", "A", "a b")
+		s.send("A", "c")
+		depart()
+		s.holds(1)
+	})
+}
+
+func TestShrinkWaitsForADepartedMember(t *testing.T) {
+	run(t, func(r *release) {
+		r.define("caches", "deliver.to=all")
+		r.ask(protocol.UpdateAndCreateTopic, fields{"topic": orders, "readQueueNums": 2, "writeQueueNums": 2, "perm": 6})
+		pop := func(m *member) string { return m.pop(0, fields{"memberId": m.id}) }
+		r.is(pop(r.member("caches", "away@1")), "")
+		time.Sleep(time.Second)
+		r.ask(protocol.SendMessageV2, fields{"a": "p", "b": orders, "c": "TBW102", "d": 4, "e": 1, "f": 0, "g": 1, "h": 0}, 'm')
+		depart()
+		r.is(pop(r.member("caches", "new@1")), "")
+
+		changes, _, err := clusteradmin.PlanShrink(r.Context(), r.admin, everywhere, orders, 1)
+		r.must(err)
+		r.must(clusteradmin.StopWrites(r.Context(), r.admin, orders, changes))
+		r.refused(clusteradmin.RemoveQueues(r.Context(), r.admin, orders, changes, 0), "departed members of group caches")
+
+		r.ask(protocol.DeleteDepartedOffsets, fields{"group": "caches", "topic": orders})
+		r.is(pop(r.member("caches", "new@1")), "")
+		r.must(clusteradmin.RemoveQueues(r.Context(), r.admin, orders, changes, 0))
 	})
 }
 

@@ -49,12 +49,13 @@ type fields map[string]any
 // release is a broker with the group base, and with the topics orders and refunds, which have one queue each.
 type release struct {
 	*testing.T
-	server  *testcluster.Server
-	root    string
-	admin   *admin.Conn
-	client  *remoting.Client
-	notices []string
-	orderly bool
+	nameServer string
+	server     *testcluster.Server
+	root       string
+	admin      *admin.Conn
+	client     *remoting.Client
+	notices    []string
+	orderly    bool
 }
 
 // run runs a test in virtual time. attributes are those of the topic orders, as KEY=VALUE.
@@ -72,6 +73,7 @@ func runFrom(t *testing.T, begin time.Time, test func(r *release), attributes ..
 			c.Groups.Check.Every = time.Second
 		}})
 		r.server = c.Brokers[0]
+		r.nameServer = c.NameServerText()
 		var err error
 		r.admin, err = admin.New(admin.Config{
 			NameServers: []string{c.NameServerText()},

@@ -318,6 +318,10 @@ var cases = []tableCase{{
 }, {
 	table: "trace events of POP consumers", stateless: "the events become ordinary messages",
 }, {
+	table: "namespaces of topics", stateless: "the bindings are learnt facts, and the next requests show who shares an old topic",
+}, {
+	table: "messages of departed members of deliver.to=all", stateless: "they are computed from the offsets at each question",
+}, {
 	table: "members of broadcasting groups", ofGroup: true,
 	change: func(s *subject) {
 		s.ask(protocol.UpdateAndCreateSubscriptionGroup, nil,

@@ -92,6 +92,10 @@ var causes = []cause{
 		o.broker("brokerName=broker-b")
 		o.nameServers = both
 	}},
+	{findings.MixedNamespaces, findings.Warning, "two namespaces use an old topic", "", func(o *outage) {
+		o.single()
+		o.reportState(protocol.MixedNamespacesKey, "orders,prod,test")
+	}},
 	{findings.Unasked, findings.Warning, "the producer of a transaction has crashed", "", func(o *outage) {
 		o.single()
 		o.reportState(protocol.UnaskedKey, "2")

@@ -99,12 +99,17 @@ func TestTransactionCheckHasShortNames(t *testing.T) {
 	c.stored("T", 1)
 }
 
-func TestNamespaceIsIgnoredWithoutTheSetting(t *testing.T) {
+func TestTopicHasOneNamespaceWithoutTheSetting(t *testing.T) {
 	t.Parallel()
 	bothWays(t, options{}, func(t *testing.T, r *rig) {
 		r.topic("T", 1, "")
 		r.connectIn("test").send(newMessage("T", "m"))
-		r.connectIn("prod").stored("T", 1)
+		other := r.connectIn("prod")
+		expect(t, pb.Code_FORBIDDEN, other.trySend(newMessage("T", "mixed")))
+		expect(t, pb.Code_FORBIDDEN, other.receive(receiveOf("T", time.Hour)))
+		expect(t, pb.Code_FORBIDDEN, other.pull("T", 0))
+		r.connectIn("test").stored("T", 1)
+		r.connect().stored("T", 1)
 		if !strings.Contains(r.log.String(), "enableNamespaces=true") {
 			t.Error("there is no warning")
 		}

@@ -13,6 +13,8 @@
 //     process stops.
 //   - The client of a member is the process that currently reads from that member's offsets.
 //   - A member is present while its client is connected or has recently asked for messages. Otherwise it has departed.
+//   - A member that stays departed for member.expiry has expired. Retention and the removal of queues no longer wait for
+//     it, but it keeps its place for KeptFor.
 //   - To adopt a member means to become its new client. A restarted process has a new client id, so it must adopt its
 //     old member to continue where it stopped.
 //
@@ -53,7 +55,7 @@
 // # Where to start reading
 //
 // Service.Admit finds the member for a request. Service.Save stores and replicates the members, and Service.Lead loads
-// them at a new master. Service.Run deletes expired members, and updates the group's own offsets.
+// them at a new master. Service.Run lets members expire, and updates the group's own offsets.
 //
 // # Locks
 //

@@ -46,6 +46,7 @@ func (s *Service) Readers(group, topic string) (list []Reader) {
 			Since:    cmp.Or(m.Topics[topic].Since, m.Since),
 			Filter:   m.Topics[topic].Filter,
 			Departed: !s.reads(group, m, original, now),
+			Expired:  m.expired(now),
 		}})
 	}
 	slices.SortFunc(list, func(a, b Reader) int { return cmp.Compare(a.Client, b.Client) })
@@ -85,6 +86,12 @@ func (s *Service) enroll(group, topic string, members []protocol.TopicMember) ma
 			}
 			m.askedAt = other.Since
 			m.presentUntil = now
+			if other.Expired {
+				s.setExpired(group, m, now)
+			}
+		}
+		if !other.Expired {
+			s.setExpired(group, m, 0)
 		}
 		if !other.Departed && m.readsUntil == nil {
 			m.awaitedUntil = now + awaitedFor

@@ -3,7 +3,7 @@
 
 package broadcast
 
-// The task of the master: it removes expired members, and sets the offsets of each group from those of its members.
+// The task of the master: it lets members expire, and sets the offsets of each group from those of its members.
 
 import (
 	"context"
@@ -25,9 +25,7 @@ const sweepInterval = time.Second
 func (s *Service) Run(ctx context.Context) error {
 	var fault faultlog.Fault
 	for ctx.Err() == nil {
-		s.mu.Lock()
-		groups := slices.Collect(maps.Keys(s.rosters))
-		s.mu.Unlock()
+		groups := s.groups()
 		var err error
 		for _, group := range groups {
 			err = errors.Join(err, s.sweep(group))
@@ -45,6 +43,13 @@ func (s *Service) Run(ctx context.Context) error {
 		background.Wait(ctx, wait, s.wake)
 	}
 	return nil
+}
+
+// groups returns the groups that have members.
+func (s *Service) groups() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Keys(s.rosters))
 }
 
 // sweep brings one group up to date.
@@ -130,6 +135,9 @@ func (s *Service) removeLeaving(group string) error {
 		}
 		if err := s.d.Subgroups.Remove(names...); err != nil {
 			return err
+		}
+		for _, name := range names {
+			s.d.Learnt.Delete(expiryKey(group, name))
 		}
 	}
 	s.mu.Lock()

@@ -51,6 +51,7 @@ type member struct {
 	readsUntil    map[string]int64 // is like presentUntil, for each topic that the client has asked for
 	readsAllUntil int64            // until when a new master assumes that the client reads all topics of the member
 
+	expiredAt    int64 // when the member has expired, or 0
 	adoptedAt    int64 // when the member has last got a new client, or 0
 	awaitedUntil int64 // until when an enrolled member counts as a reader, although its client has not come
 

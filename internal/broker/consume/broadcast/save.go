@@ -52,8 +52,8 @@ func (s *Service) Save(g *group.Config) error {
 }
 
 // rewindAdopted moves the offsets of each adopted member back to the time of its new client's first request, and saves
-// them. It never moves an offset forward. It goes back by at most the group's MemberExpiry, the time for which a
-// departed member is kept.
+// them. It never moves an offset forward. It goes back by at most the group's MemberExpiry, the time for which
+// messages wait for a departed member.
 //
 // The broker can mistake a second consumer on the same host for a restart of the first. That happens if the first
 // consumer sends no more requests after the second has sent its first one. Moving the offsets back keeps the second

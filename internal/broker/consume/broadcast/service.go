@@ -9,6 +9,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/consume/subgroup"
+	"github.com/goddard-mq/goddard/internal/broker/state/learnt"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -24,6 +25,7 @@ type Deps struct {
 	Clients   *group.Members
 	Offsets   *offset.Table
 	Subgroups *subgroup.Table
+	Learnt    *learnt.Table
 	Store     *store.Store
 	Now       func() int64 // returns the time of day in Unix milliseconds
 	// SaveOffsets blocks until the offset table is on disk and at the replicas.
@@ -62,8 +64,12 @@ func (s *Service) Lead() error {
 		r := s.rosterLocked(g.Base)
 		// A new master does not know which members were present, so it treats all of them as present for a while.
 		// Nobody can adopt a present member, so each client has time to reconnect and keep its member. This also
-		// restarts the timeout after which a departed member is deleted.
-		m := &member{name: g.Name, presentUntil: now + presentFor, readsAllUntil: now + presentFor}
+		// restarts the timeout after which a departed member expires.
+		m := &member{name: g.Name, expiredAt: s.loadExpiry(g.Base, g.Name)}
+		if m.expiredAt == 0 {
+			m.presentUntil = now + presentFor
+			m.readsAllUntil = now + presentFor
+		}
 		if err := javajson.Unmarshal([]byte(g.Data), &m.stored); err != nil {
 			s.d.Logger.Error("a member of a broadcasting group is unreadable, and is removed",
 				"group", g.Base, "err", err)
@@ -151,12 +157,13 @@ func (s *Service) Admit(g *group.Config, q Request) (Admission, error) {
 		return Admission{}, err
 	}
 	observe(m)
+	s.setExpired(g.GroupName, m, 0)
 	since := m.noteTopic(q, max(first.earliest, now-s.memberExpiry(g).Milliseconds()))
 	m.ask(q.Topic, now, q.Until)
 	return Admission{Name: m.name, Label: m.label(), Since: since, Unsaved: m.unsaved}, nil
 }
 
-// memberExpiry returns how long a group keeps a departed member.
+// memberExpiry returns how long messages wait for a departed member of a group.
 func (s *Service) memberExpiry(g *group.Config) time.Duration {
 	if _, set := g.Attributes[protocol.AttrMemberExpiry]; set {
 		return g.MemberExpiry()
@@ -226,7 +233,7 @@ func (s *Service) Label(name string) string {
 	return m.label()
 }
 
-// Members returns the internal names of the members of a group, in no order.
+// Members returns the internal names of the members of a group that have not expired, in no order.
 func (s *Service) Members(group string) (present, departed []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -240,7 +247,7 @@ func (s *Service) Members(group string) (present, departed []string) {
 		observe(m)
 		if m.present(now) {
 			present = append(present, m.name)
-		} else {
+		} else if !m.expired(now) {
 			departed = append(departed, m.name)
 		}
 	}

@@ -72,6 +72,8 @@ func (p Peers) Readers(ctx context.Context, topics []string) []Readers {
 			results[i].Members = append(results[i].Members, found.Members...)
 			results[i].Broadcasters = append(results[i].Broadcasters, found.Broadcasters...)
 			results[i].Definitions = append(results[i].Definitions, found.Definitions...)
+			results[i].Namespaces = append(results[i].Namespaces, found.Namespaces...)
+			results[i].HadGroup = results[i].HadGroup || found.HadGroup
 			if matters {
 				results[i].Err = fmt.Errorf("topic %s at %s: %w", topic, name, err)
 			}

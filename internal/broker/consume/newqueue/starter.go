@@ -54,6 +54,8 @@ type Deps struct {
 	Alone func() bool
 	// Readers asks the other broker groups who reads some topics, see Peers.Readers.
 	Readers func(ctx context.Context, topics []string) []Readers
+	// Adopt, if set, takes over what else the other broker groups know about a topic that is new here. It must not block.
+	Adopt func(topic string, past *protocol.TopicReaders)
 	// Deleted reports whether a group that this broker lacks was deleted, which a peer may not know yet.
 	Deleted func(group string) bool
 	// Define creates or changes a group with the checks of an operator's request, and blocks until that is in effect.

@@ -230,6 +230,9 @@ func (s *Starter) settle(ctx context.Context, again bool) (err error) {
 			if u.awaited != nil {
 				s.awaitInNewTopic(name, c.ReadQueueNums, readers.Broadcasters, u.awaited)
 			}
+			if u.created && s.d.Adopt != nil {
+				s.d.Adopt(name, &readers.TopicReaders)
+			}
 			enrolled, failed := s.enroll(c, u, readers.Members)
 			changed = s.start(c, readers.Groups) || enrolled || changed
 			readers.Err = cmp.Or(readers.Err, undefined, failed)

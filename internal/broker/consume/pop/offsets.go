@@ -73,8 +73,8 @@ func (s *Service) openLocked(k key, initial int64) *queue {
 	return q
 }
 
-// initial returns where a group without an offset starts. It may block.
-func (s *Service) initial(k key, mode int32) int64 {
+// initial returns where a group without an offset starts. For choseEnd, see protocol.PopHeader. It may block.
+func (s *Service) initial(k key, mode int32, choseEnd bool) int64 {
 	first, end := s.d.Store.QueueRange(k.topic, k.id)
 	if protocol.IsMemberGroup(k.group) { // the queue was added after startMember
 		return first
@@ -85,12 +85,18 @@ func (s *Service) initial(k key, mode int32) int64 {
 		}
 		return start
 	}
+	s.d.First.NoteAsking(k.topic, k.group)
 	if mode == protocol.PopFromMin || protocol.IsRetryTopic(k.topic) || end == 0 ||
 		first == 0 && s.d.Config().StartInMemory && s.d.Store.Recent(k.topic, k.id, 0) {
 		return first
 	}
 	if start, ok := s.d.NewQueues.StartOffset(k.topic, k.group, k.id); ok {
 		return start
+	}
+	if !choseEnd && s.d.Config().StartInMemory { // Without that setting, even a young queue is skipped.
+		if start, ok := s.d.First.Start(k.topic, k.group, k.id); ok {
+			return start
+		}
 	}
 	return max(end-1, first)
 }

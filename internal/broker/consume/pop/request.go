@@ -39,6 +39,7 @@ type request struct {
 	ordered      bool
 	attempt      string
 	oneKey       bool // see protocol.PopHeader
+	choseEnd     bool // likewise
 	retriesOnly  bool // likewise
 	storedTopics bool // likewise
 	takes        bool // it is a pop
@@ -150,7 +151,7 @@ func (s *Service) StartPop(h *protocol.PopHeader, from Peer, memory *budget.Rese
 	p := &poll{done: done, deadline: pollEnd(h.BornTime, h.PollTime, now), request: &request{
 		name: name{h.ConsumerGroup, h.Topic}, peer: from, queueID: max(h.QueueID, protocol.AnyQueue), limit: int(h.MaxMessages),
 		invisible: h.InvisibleTime, initMode: h.InitMode, client: h.ClientAddr, ordered: h.Order, oneKey: h.OneKey, retriesOnly: h.RetriesOnly, takes: true,
-		memory: memory, maxBytes: int(h.MaxBytes), member: h.MemberFields, storedTopics: h.StoredTopics,
+		memory: memory, maxBytes: int(h.MaxBytes), member: h.MemberFields, storedTopics: h.StoredTopics, choseEnd: h.ChoseEnd,
 	}}
 	memory.SetMost(p.maxBytes)
 	if p.limit == 0 { // no message could end its wait
@@ -275,7 +276,7 @@ func (s *Service) startGroup(r *request, c settings) {
 			continue
 		}
 		k := key{r.name, id}
-		initial := s.initial(k, protocol.PopFromMax)
+		initial := s.initial(k, protocol.PopFromMax, false)
 		s.mu.Lock()
 		s.openLocked(k, initial)
 		s.unlock()

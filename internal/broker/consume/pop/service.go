@@ -11,6 +11,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/consume/broadcast"
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
+	"github.com/goddard-mq/goddard/internal/broker/consume/firstgroup"
 	"github.com/goddard-mq/goddard/internal/broker/consume/newqueue"
 	"github.com/goddard-mq/goddard/internal/broker/consume/permit"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
@@ -43,6 +44,7 @@ type Deps struct {
 	Permits   *permit.Rules
 	Divider   *split.Divider // nil if there are no consumer lanes
 	NewQueues *newqueue.Starter
+	First     *firstgroup.Rule
 	Broadcast *broadcast.Service
 	Log       Log
 	Config    func() *Config

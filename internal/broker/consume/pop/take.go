@@ -237,7 +237,7 @@ func (t *taking) open(k key) (q *queue, cursor int64, leased bool) {
 	t.mu.Lock()
 	if q = t.currentLocked(k); q == nil {
 		t.unlock()
-		initial := t.initial(k, t.initMode)
+		initial := t.initial(k, t.initMode, t.choseEnd)
 		t.mu.Lock()
 		q = t.openLocked(k, initial)
 	}
@@ -441,10 +441,16 @@ func (t *taking) add(from source, records []byte, start int64) (rest []byte, err
 	}
 	// The clients that need stored topics take every retry topic for one with the mark RetriedV1.
 	unchanged := from.mark == protocol.NotRetried || (from.mark == protocol.RetriedV1 && t.storedTopics)
-	if unchanged || !asOriginal(&r, t.topic, h) {
-		t.body = append(t.body, records[:size]...)
-	} else {
+	changed := !unchanged && asOriginal(&r, t.topic, h)
+	// Clients and proxies compare the count with the limit of their own group.
+	if r.ReconsumeTimes > 0 && protocol.IsDeadLetterTopic(from.topic) {
+		r.ReconsumeTimes = 0
+		changed = true
+	}
+	if changed {
 		t.body = message.AppendRecord(t.body, &r)
+	} else {
+		t.body = append(t.body, records[:size]...)
 	}
 	h.PhysicalOffset = r.PhysicalOffset
 	t.offsets = append(t.offsets, h.Offset)

@@ -79,7 +79,7 @@ func (l *List) Overtaken(group string, s Span) bool {
 		pulled, _ := l.Offsets.Pulled(q.Topic, r.Name, q.QueueID)
 		return known && max(next, pulled) < first
 	}
-	if members := l.Members(group, q.Topic); len(members) > 0 {
+	if members := slices.DeleteFunc(l.Members(group, q.Topic), Reader.Expired); len(members) > 0 {
 		return !slices.ContainsFunc(members, func(r Reader) bool { return !behind(r) })
 	}
 	return behind(Reader{Name: group})
@@ -105,4 +105,16 @@ func (l *List) OnlyOfDeparted(group, topic string, spans Spans) (n int64) {
 		n += max(from-s.From, 0)
 	}
 	return n
+}
+
+// Departed returns what waits in each queue of a topic only for departed members. It may read the disk.
+func (l *List) Departed(t *topic.Config) (list []protocol.DepartedBacklog) {
+	for group, spans := range l.Unread(t) {
+		for _, s := range spans {
+			if n := l.OnlyOfDeparted(group, t.TopicName, Spans{s}); n > 0 {
+				list = append(list, protocol.DepartedBacklog{Group: group, QueueID: s.Queue.QueueID, Messages: n})
+			}
+		}
+	}
+	return list
 }

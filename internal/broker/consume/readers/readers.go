@@ -61,6 +61,9 @@ type Reader struct {
 // Counts reports whether the unread messages of the reader are lag. Those of a departed member are not.
 func (r Reader) Counts() bool { return r.Member == nil || !r.Member.Departed }
 
+// Expired reports whether the reader is a member for which no message waits any more.
+func (r Reader) Expired() bool { return r.Member != nil && r.Member.Expired }
+
 // Of returns the readers that have offsets in a topic. The members of a broadcasting group stand for their group. The
 // hooks of the topic table may call Of.
 func (l *List) Of(topic string) (list []Reader) {

@@ -304,7 +304,7 @@ func TestReport(t *testing.T) {
 				defined = append(defined, g.GroupName)
 			}
 			p.Want("groups", report.Groups, "[audit]")
-			p.Want("members", report.Members, "[{cache one 0 0 false}]")
+			p.Want("members", report.Members, "[{cache one 0 0 false false}]")
 			p.Want("definitions", defined, want)
 		})
 	}

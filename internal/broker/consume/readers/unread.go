@@ -32,7 +32,8 @@ func (spans Spans) Messages() (n int64) {
 // Unread returns what the consumer groups of a topic have not finished, by group. The result follows from the stored
 // progress alone, so it does not depend on which clients are connected:
 //   - A group that has never read the topic is left out. So are deleted groups and the broker's own groups.
-//   - A group with deliver.to=all is as far as its slowest member, even if that member has departed.
+//   - A group with deliver.to=all is as far as its slowest member, even if that member has departed. Expired members
+//     do not count.
 //   - A lite group has spans in the lite topics of the topic.
 //   - An active lane reads the topics of its base, and a group reads its retry topics, even without offsets there.
 //
@@ -88,7 +89,7 @@ func (l *List) progressNames(t *topic.Config) map[string][]string {
 	p := l.parts.Load()
 	names := map[string][]string{}
 	var implied []string
-	for _, r := range l.Of(t.TopicName) {
+	for _, r := range slices.DeleteFunc(l.Of(t.TopicName), Reader.Expired) {
 		names[r.Group] = append(names[r.Group], r.Name)
 		if f, lane := p.Divider.Of(r.Group); f != nil && lane == nil && split.Divides(t.TopicName) {
 			implied = append(implied, activeLanes(f)...)
@@ -114,7 +115,7 @@ func (l *List) awaitsRetries(owner protocol.RetryOwner) bool {
 	if owner.Topic == "" {
 		return l.Offsets.HasGroup(owner.Group)
 	}
-	return slices.ContainsFunc(l.Of(owner.Topic), func(r Reader) bool { return r.Group == owner.Group })
+	return slices.ContainsFunc(l.Of(owner.Topic), func(r Reader) bool { return r.Group == owner.Group && !r.Expired() })
 }
 
 func (l *List) hasLiteOffsets(group string) bool {

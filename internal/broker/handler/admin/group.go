@@ -13,8 +13,10 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
+	"github.com/goddard-mq/goddard/internal/broker/consume/firstgroup"
 	"github.com/goddard-mq/goddard/internal/broker/handler"
 	"github.com/goddard-mq/goddard/internal/broker/replica/role"
+	"github.com/goddard-mq/goddard/internal/broker/state/binding"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/lossguard"
@@ -29,16 +31,18 @@ import (
 
 // GroupHandler serves the requests listed above on the admin pool, because changes wait for the disk.
 type GroupHandler struct {
-	Config  *config.Live[brokerconfig.Config]
-	Groups  *group.Table
-	Topics  *topic.Table
-	Role    *role.Role
-	Sharing *Sharing
-	InUse   func(group string) bool           // it has members or offsets
-	Check   func(list ...*group.Config) error // see Broker.checkGroups
-	Lanes   *LaneChanges
-	View    *groupview.View
-	Guard   *lossguard.Guard
+	First    *firstgroup.Rule
+	Bindings *binding.Table
+	Config   *config.Live[brokerconfig.Config]
+	Groups   *group.Table
+	Topics   *topic.Table
+	Role     *role.Role
+	Sharing  *Sharing
+	InUse    func(group string) bool           // it has members or offsets
+	Check    func(list ...*group.Config) error // see Broker.checkGroups
+	Lanes    *LaneChanges
+	View     *groupview.View
+	Guard    *lossguard.Guard
 
 	Removals *Removals
 }

@@ -23,7 +23,10 @@ func (h *GroupHandler) Readers(x *remoting.Exchange) (*remoting.Command, error) 
 	if !h.Role.Leads() { // Only the master knows the members.
 		return nil, role.ErrFollower
 	}
-	return handler.JSON(h.View.Readers.Report(&req)), nil
+	report := h.View.Readers.Report(&req)
+	report.HadGroup = h.First.HadGroup(req.Topic)
+	report.Namespaces = h.Bindings.Of(req.Topic)
+	return handler.JSON(report), nil
 }
 
 // Define implements newqueue.Deps.Define.

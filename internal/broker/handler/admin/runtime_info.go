@@ -26,6 +26,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/replica/replication"
 	"github.com/goddard-mq/goddard/internal/broker/replica/role"
 	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/state/binding"
 	"github.com/goddard-mq/goddard/internal/broker/table/stats"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/lossguard"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/lost"
@@ -45,20 +46,21 @@ import (
 
 // RuntimeHandler serves GET_BROKER_RUNTIME_INFO.
 type RuntimeHandler struct {
-	Role    *role.Role
-	Config  *config.Live[brokerconfig.Config]
-	Store   *store.Store
-	State   *state.State
-	Tier    *tier.Tier
-	Format  *dataformat.Gate
-	Stats   *stats.Set
-	Delay   *delay.Scheduler
-	Levels  func() delay.Levels
-	Pools   *handler.Pools
-	Memory  *budget.Budget
-	Started time.Time
-	Version string // of Goddard
-	Access  string // see protocol.AccessControlKey
+	Bindings *binding.Table
+	Role     *role.Role
+	Config   *config.Live[brokerconfig.Config]
+	Store    *store.Store
+	State    *state.State
+	Tier     *tier.Tier
+	Format   *dataformat.Gate
+	Stats    *stats.Set
+	Delay    *delay.Scheduler
+	Levels   func() delay.Levels
+	Pools    *handler.Pools
+	Memory   *budget.Budget
+	Started  time.Time
+	Version  string // of Goddard
+	Access   string // see protocol.AccessControlKey
 
 	Limits       *lossguard.Keeper
 	Lost         *lost.Ledger
@@ -178,6 +180,9 @@ func (h *RuntimeHandler) addFaults(t table) {
 	}
 	if !h.Role.Leads() {
 		return
+	}
+	if mixed := h.Bindings.Mixed(); mixed != "" {
+		t.text(protocol.MixedNamespacesKey, mixed)
 	}
 	if n, group := h.Transactions.Unasked(); n > 0 {
 		t.number(protocol.UnaskedKey, n)

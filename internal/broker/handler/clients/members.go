@@ -120,21 +120,32 @@ func (h *MembersHandler) AllProducers(*remoting.Exchange) (*remoting.Command, er
 
 // GroupsOfTopic serves protocol.QueryTopicConsumeByWho.
 func (h *MembersHandler) GroupsOfTopic(x *remoting.Exchange) (*remoting.Command, error) {
-	var req protocol.TopicHeader
+	var req protocol.TopicGroupsHeader
 	if err := header.Decode(x.Request.Fields, &req); err != nil {
 		return nil, err
 	}
 	groups := h.View.GroupsOf(req.Topic)
-	count := len(groups)
-	if guard, caller := h.Gate.Guard, auth.Caller(h.Gate.Caller(x)); guard.Confines(caller) {
-		groups = slices.DeleteFunc(groups, func(group string) bool { return !guard.May(caller, auth.Get|auth.Sub, auth.Group, group) })
+	var departed []protocol.DepartedBacklog
+	if t := h.View.Topics.Get(req.Topic); t != nil && req.Departed {
+		departed = h.View.Readers.Departed(t)
 	}
-	incomplete := len(groups) < count
+	count := len(groups) + len(departed)
+	if guard, caller := h.Gate.Guard, auth.Caller(h.Gate.Caller(x)); guard.Confines(caller) {
+		hidden := func(group string) bool { return !guard.May(caller, auth.Get|auth.Sub, auth.Group, group) }
+		groups = slices.DeleteFunc(groups, hidden)
+		departed = slices.DeleteFunc(departed, func(b protocol.DepartedBacklog) bool { return hidden(b.Group) })
+	}
+	incomplete := len(groups)+len(departed) < count
 	if groups == nil {
 		groups = []string{}
 	}
 	groups, remark := protocol.FitNames(groups)
-	answer := handler.JSON(protocol.GroupList{GroupList: groups, ReadInOrder: h.View.HasOrderlyGroup(req.Topic), Incomplete: incomplete})
+	answer := handler.JSON(protocol.GroupList{
+		GroupList:   groups,
+		ReadInOrder: h.View.HasOrderlyGroup(req.Topic),
+		Incomplete:  incomplete,
+		Departed:    departed,
+	})
 	answer.Remark = remark
 	return answer, nil
 }

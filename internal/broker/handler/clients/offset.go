@@ -18,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
+	"github.com/goddard-mq/goddard/internal/broker/consume/firstgroup"
 	"github.com/goddard-mq/goddard/internal/broker/consume/newqueue"
 	"github.com/goddard-mq/goddard/internal/broker/handler"
 	"github.com/goddard-mq/goddard/internal/broker/replica/role"
@@ -48,6 +49,7 @@ type OffsetHandler struct {
 	Role    *role.Role
 	Divider *split.Divider
 	Starter *newqueue.Starter
+	First   *firstgroup.Rule
 }
 
 // query returns the offset at which a consumer group continues in a queue. Usually that is the group's committed
@@ -85,13 +87,14 @@ func (h *OffsetHandler) query(x *remoting.Exchange, inline bool) (*remoting.Comm
 	if start, ok := h.Offsets.Started(name, string(req.ConsumerGroup), req.QueueID); ok {
 		return offsetAnswer(start), nil
 	}
+	h.First.NoteAsking(name, string(req.ConsumerGroup))
 	if inline && h.Starter.MayBlock(name, string(req.ConsumerGroup)) {
 		return nil, router.ErrWouldBlock
 	}
 	if start, ok := h.Starter.StartOffset(name, string(req.ConsumerGroup), req.QueueID); ok {
 		return offsetAnswer(start), nil
 	}
-	if !req.SetZeroIfNotFound || h.startsAtTime(name, req.ConsumerGroup) {
+	if (!req.SetZeroIfNotFound && !req.NoChoice) || h.startsAtTime(name, req.ConsumerGroup) {
 		return handler.Refusal(protocol.QueryNotFound, "Not found, do not set to zero, maybe this group boot first"), nil
 	}
 	first, end := h.Store.QueueRange(name, req.QueueID)
@@ -106,8 +109,11 @@ func (h *OffsetHandler) query(x *remoting.Exchange, inline bool) (*remoting.Comm
 	//
 	// A queue is new if it still has message 0, and little has been written to the log since that message: at most
 	// accessMessageInMemoryMaxRatio percent of the machine's memory.
-	if emptyLight || (first <= 0 && h.Store.Recent(name, req.QueueID, 0)) {
+	if req.SetZeroIfNotFound && (emptyLight || (first <= 0 && h.Store.Recent(name, req.QueueID, 0))) {
 		return offsetAnswer(0), nil
+	}
+	if start, ok := h.First.Start(name, string(req.ConsumerGroup), req.QueueID); ok {
+		return offsetAnswer(start), nil
 	}
 	return handler.Refusal(protocol.QueryNotFound, "Not found, V3_0_6_SNAPSHOT maybe this group consumer boot first"), nil
 }

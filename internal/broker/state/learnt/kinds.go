@@ -24,4 +24,12 @@ const (
 	Resent Kind = "resent"
 	// KeptLimits has no other field. The value has the old settings that the master keeps in force, as a JSON object.
 	KeptLimits Kind = "keptLimits"
+	// HadGroup says that a group's offsets in Topic were deleted, so the topic has no first group. The value is empty.
+	HadGroup Kind = "had-group"
+	// MemberExpired says that the member Name of the broadcasting Group has expired. The value is the time, in Unix milliseconds.
+	MemberExpired Kind = "member-expired"
+	// Namespace says to which namespace Topic is bound. The value is its escaped name, or * if several share the topic.
+	Namespace Kind = "namespace"
+	// BindsFrom says which topics get bound to a namespace. The value is the lowest topic.Config.Since of these.
+	BindsFrom Kind = "binds-from"
 )

@@ -31,6 +31,8 @@ type BroadcastOptions struct {
 	Offsets *Table
 	Online  func(group, client string) bool
 	Queues  Queues
+	// FirstGroup, if set, is firstgroup.Rule.Start.
+	FirstGroup func(topic, group string, queue int32) (int64, bool)
 	// A client is removed if it has not pulled for Expiry and is not connected, or if it has not pulled for MaxExpiry
 	// (broadcastOffsetExpireSecond, broadcastOffsetExpireMaxSecond).
 	Expiry, MaxExpiry func() time.Duration
@@ -108,17 +110,22 @@ func (b *Broadcast) Begin(p *Puller, asked int64) (offset int64, ok bool) {
 	if offset, ok := b.o.Offsets.Query(p.Topic, BroadcastGroup(p.Group), p.Queue); ok {
 		return offset, true
 	}
-	return b.firstOffset(p.Topic, p.Queue), true
+	return b.firstOffset(p.Topic, p.Group, p.Queue), true
 }
 
 // firstOffset returns the offset at which a client starts to read a queue if no progress is known. That is 0 if the
-// queue is new, and otherwise the end of the queue.
-func (b *Broadcast) firstOffset(topic string, queue int32) int64 {
+// queue is new, its oldest message for the topic's first group, and otherwise the end of the queue.
+func (b *Broadcast) firstOffset(topic, group string, queue int32) int64 {
 	first, end := b.o.Queues.QueueRange(topic, queue)
 	// A queue is new if it still has message 0, and little has been written to the log since that message. For example,
 	// with 10 GB of memory and accessMessageInMemoryMaxRatio=40, the message must be within the last 4 GB of the log.
 	if first <= 0 && b.o.Queues.Recent(topic, queue, 0) {
 		return 0
+	}
+	if b.o.FirstGroup != nil {
+		if start, ok := b.o.FirstGroup(topic, group, queue); ok {
+			return start
+		}
 	}
 	return max(end, 0)
 }

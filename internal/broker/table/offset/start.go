@@ -56,16 +56,19 @@ func (q *queue) hasCommit() bool {
 	return q.has[committed] && !isStart
 }
 
-// NoteStart stores where a group has begun to read a queue, unless it has a committed offset or a start position there.
+// NoteStart stores where a group begins to read a queue, unless it has a committed offset or a start position there.
 // Unlike Start, it does not make the group a reader of the topic, so a client that is only tried leaves no lag.
 func (t *Table) NoteStart(topic, group string, queue int32, offset int64) {
-	e := t.find(topic, group)
+	e := t.entryForClient([]byte(topic), []byte(group))
 	if e == nil {
 		return
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if q := e.findLocked(queue); q != nil && !q.has[committed] && !e.gone {
+	if e.gone {
+		return
+	}
+	if q := e.ensureLocked(queue); !q.has[committed] {
 		e.setLocked(t, q, startBase+offset, true)
 	}
 }

@@ -129,6 +129,7 @@ type Table struct {
 	changed                        chan struct{}
 	liteChanged                    atomic.Pointer[func(queue, group string)]
 	lightChanged                   atomic.Pointer[func(queue string)]
+	removing                       atomic.Pointer[func(topic string)]
 	commits                        atomic.Int64 // the number of commits since the table was opened
 	// pendingResets is the number of offset resets that no consumer has received yet.
 	pendingResets atomic.Int64
@@ -386,6 +387,9 @@ func (t *Table) GroupsOf(topic string) (names []string) {
 //  3. The operator creates a new topic "orders".
 //  4. The table moves the consumer to offset 0. Otherwise the consumer would skip the first 500 messages.
 func (t *Table) RemoveGroup(group string, hasMembers bool) bool {
+	for _, topic := range t.TopicsOf(group) {
+		t.announceRemoval(topic, group)
+	}
 	t.mu.Lock()
 	// Removing a group does not stop its running consumers, and they may still need a reset to offset 0. For example:
 	//  1. A consumer has read the topic "orders" up to offset 500.
@@ -423,6 +427,7 @@ func (t *Table) RemoveGroup(group string, hasMembers bool) bool {
 
 // Remove removes the offsets of a consumer group in a topic.
 func (t *Table) Remove(topic, group string) {
+	t.announceRemoval(topic, group)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if e := t.byTopic.get(topic, group); e != nil {

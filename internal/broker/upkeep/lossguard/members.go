@@ -3,7 +3,7 @@
 
 package lossguard
 
-// This file covers the time for which a departed member of a group with deliver.to=all keeps its place.
+// This file covers the time for which messages wait for a departed member of a group with deliver.to=all.
 
 import (
 	"maps"

@@ -176,6 +176,7 @@ func (p *Parts) connectReaders() {
 		Clients:      p.Members,
 		Offsets:      p.Offsets,
 		Subgroups:    p.Subgroups,
+		Learnt:       p.Learnt,
 		Store:        p.Store,
 		Now:          func() int64 { return time.Now().UnixMilli() },
 		SaveOffsets:  p.State.SaveOffsets,
