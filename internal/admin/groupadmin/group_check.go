@@ -31,9 +31,8 @@ func checkGroupsAt(
 	ctx context.Context, a *admin.Conn, masters []admin.Broker, group string,
 ) (map[string]*protocol.GroupCheck, error) {
 	results, err := admin.Each("check the consumer groups", masters, func(b admin.Broker) (*protocol.GroupCheck, error) {
-		req := &remoting.Command{
-			Code: protocol.CheckConsumerGroups, Header: header.Of(&protocol.CheckGroupsHeader{Group: group}),
-		}
+		h := protocol.CheckGroupsHeader{Group: group, Rosters: len(masters) > 1}
+		req := &remoting.Command{Code: protocol.CheckConsumerGroups, Header: header.Of(&h)}
 		body, err := admin.Fetch[protocol.GroupCheck](ctx, a, b.Addr, req, "the faults of the groups")
 		if admin.IsCode(err, protocol.RequestCodeNotSupported) {
 			return nil, ErrNoCheck
@@ -46,5 +45,6 @@ func checkGroupsAt(
 			checks[masters[i].Name] = r
 		}
 	}
+	compareRosters(checks)
 	return checks, err
 }

@@ -38,7 +38,8 @@ func (f *Fault) stalls() bool {
 
 // addsUp reports whether the faults of this kind at several brokers are parts of one lag.
 func (f *Fault) addsUp() bool {
-	return f.stalls() || f.Kind == protocol.FaultFallingBehind || f.Kind == protocol.FaultUnconsumedQueue
+	unread := f.Kind == protocol.FaultUnconsumedQueue || f.Kind == protocol.FaultUnassignedQueue
+	return f.stalls() || unread || f.Kind == protocol.FaultFallingBehind
 }
 
 // StuckMember returns the client id of the member if the fault is a protocol.FaultStuckMember, and otherwise "".

@@ -37,7 +37,10 @@ broker found:
   blocked_by_filters     a queue waits at a message that only a member with another filter wants (filterRolloutTimeout)
   shared_client_id       two processes have the same client id, so that both receive all messages of their queues
   invalid_filter         an SQL92 filter has a syntax error, or such filters are off, so the group gets no messages
+  member_misses_broker   a member is connected to only some brokers of its topics, so that members disagree about
+                         their queues; found only if the command asks several broker groups
   blocking_message       an orderly POP, gRPC or HTTP consumer does not get past a message (stuckConsumerTimeout)
+  unassigned_queue       members that choose their queues themselves leave some out, as after the topic has grown
   unconsumed_queue       a queue has messages, but no member pulls it (unconsumedQueueTimeout, 30 seconds)
   stuck_member           a member's queues have messages, but it commits no offsets (stuckConsumerTimeout, 30 seconds):
                          its handler hangs or runs for long, it is paused, or it does not commit

@@ -8,7 +8,8 @@ import "slices"
 // CheckGroupsHeader is the header of CHECK_CONSUMER_GROUPS (900001, Goddard only), which returns the faults of one group
 // or of all groups.
 type CheckGroupsHeader struct {
-	Group string `header:"group"` // "": all groups
+	Group   string `header:"group"`             // "": all groups
+	Rosters bool   `header:"rosters,omitempty"` // asks for GroupCheck.Rosters
 }
 
 // GroupCheck is the response: the result of the broker's last check of its consumer groups.
@@ -31,6 +32,21 @@ type GroupCheck struct {
 	ParentWaits []ParentWait `json:"parentWaits,omitempty"`
 	// Stopped has the groups whose settings let them receive no messages. That is no fault.
 	Stopped []string `json:"stopped,omitempty"`
+	// Rosters has the members that the broker knows. Only their comparison with other brokers shows FaultMemberMissesBroker.
+	Rosters []GroupRoster `json:"rosters,omitempty"`
+}
+
+// GroupRoster lists those members of a group at one master that must connect to each broker of their topics themselves.
+type GroupRoster struct {
+	Group  string   `json:"group"`
+	Topics []string `json:"topics"` // are the subscribed topics that the broker has, without retry topics
+	// Settled has the sorted ids of the clients that have had time to reach all brokers.
+	Settled []string `json:"settled,omitempty"`
+	// Passing has the sorted ids of those that have just joined or left, or that are expected back.
+	Passing []string `json:"passing,omitempty"`
+	// Complete is true if the broker has had the group for so long that all members could have joined.
+	Complete bool  `json:"complete,omitempty"`
+	Changed  int64 `json:"changed"` // is when a client last joined or left, in ms
 }
 
 // Values of GroupFault.Kind in GroupCheck.Unattended.
@@ -57,13 +73,15 @@ const (
 	FaultInvalidFilter        = "invalid_filter"
 	FaultBlockedByFilters     = "blocked_by_filters"
 	FaultMissingGroup         = "missing_group"
+	FaultMemberMissesBroker   = "member_misses_broker"
+	FaultUnassignedQueue      = "unassigned_queue"
 )
 
 // FaultKinds lists all kinds. Causes come before the kinds that can be their symptoms.
 var FaultKinds = [...]string{
-	FaultMissingGroup, FaultAllMembersPaused, FaultHiddenMessages, FaultInvalidFilter,
+	FaultMissingGroup, FaultAllMembersPaused, FaultHiddenMessages, FaultInvalidFilter, FaultMemberMissesBroker,
 	FaultUnequalSubscriptions, FaultBlockedByFilters, FaultSharedClientID, FaultBlockingMessage, FaultOffsetBeyondEnd,
-	FaultNotOrderly, FaultBlockedLane, FaultUnconsumedQueue, FaultStuckMember,
+	FaultNotOrderly, FaultBlockedLane, FaultUnassignedQueue, FaultUnconsumedQueue, FaultStuckMember,
 	FaultFallingBehind, FaultHoldsLog,
 }
 

@@ -323,6 +323,22 @@ var causes = []cause{
 		o.member("a", "orders", "*")
 		o.member("a", "orders", "*")
 	}},
+	{protocol.FaultMemberMissesBroker, findings.Warning, "a member reaches one of two brokers", checkBoth, func(o *outage) {
+		o.fixedRoles()
+		o.member("a", "orders", "*")
+		direct := o.connect("10.8.0.1:10911") // Only the listener passes heartbeats to all brokers.
+		o.join(direct, "b", protocol.ConsumePassively, `{"topic":"orders","subString":"*","expressionType":"TAG"}`)
+	}},
+	{protocol.FaultUnassignedQueue, findings.Warning, "a job reads one of two queues", checkBoth, func(o *outage) {
+		o.single()
+		o.run("topic expand orders --queues 2")
+		o.run("produce orders --queue 0 read")
+		o.run("produce orders --queue 1 unread")
+		w := o.connect(balancer)
+		o.join(w, "a", protocol.ConsumeActively, "")
+		w.want(ok, commit(1))
+		o.every(5*time.Second, func() { w.call(pull("broker-a", 0)) })
+	}},
 	{protocol.FaultBlockingMessage, findings.Warning, "an orderly member does not acknowledge", checkBoth, func(o *outage) {
 		o.single()
 		o.run("produce orders first")
@@ -480,12 +496,16 @@ func (o *outage) member(id, topic, filter string) *wire {
 	if filter == "*" {
 		kind = "TAG"
 	}
-	body := fmt.Sprintf(`{"clientID":%q,"producerDataSet":[{"groupName":"shop"}],"consumerDataSet":[{"groupName":"billing",
-		"consumeType":"CONSUME_PASSIVELY","messageModel":"CLUSTERING",
-		"subscriptionDataSet":[{"topic":%q,"subString":%q,"expressionType":%q}]}]}`, id, topic, filter, kind)
 	w := o.connect(balancer)
-	o.every(20*time.Second, func() { w.call(request(protocol.HeartBeat, "", body)) })
+	o.join(w, id, protocol.ConsumePassively, fmt.Sprintf(`{"topic":%q,"subString":%q,"expressionType":%q}`, topic, filter, kind))
 	return w
+}
+
+// join sends the heartbeats of a member of billing on a connection. The subscriptions are in JSON.
+func (o *outage) join(w *wire, id string, kind protocol.ConsumeType, subscriptions string) {
+	body := fmt.Sprintf(`{"clientID":%q,"producerDataSet":[{"groupName":"shop"}],"consumerDataSet":[{"groupName":"billing",
+		"consumeType":%q,"messageModel":"CLUSTERING","subscriptionDataSet":[%s]}]}`, id, kind, subscriptions)
+	o.every(20*time.Second, func() { w.call(request(protocol.HeartBeat, "", body)) })
 }
 
 func commit(offset int) *remoting.Command {

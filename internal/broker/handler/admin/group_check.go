@@ -40,6 +40,9 @@ func (h *GroupCheckHandler) Serve(x *remoting.Exchange) (*remoting.Command, erro
 		h.Checker.RecheckHeads()
 	}
 	result := h.Checker.Faults(req.Group)
+	if req.Rosters {
+		result.Rosters = h.Checker.Rosters(req.Group)
+	}
 	result.Throttled = h.Rates.Throttled(req.Group)
 	result.Lanes = h.Canary.Status(req.Group)
 	result.Dropped = h.View.DroppedTopics(req.Group)

@@ -80,6 +80,7 @@ type Checker struct {
 	checking vsync.Mutex           // held during a check; locked before mu. Guards the fields below
 	waits    []protocol.ParentWait // is pass.parentWaits of the last check
 	round    uint64                // number of the current check
+	previous time.Time             // is the time of the last complete check
 	groups   map[string]*groupState
 	heads    map[headKey]time.Time // since when each has locked its queue or key
 }
@@ -95,6 +96,8 @@ type groupState struct {
 	trends     map[string]*lagtrend.Trend // by topic
 	totals     map[string]total           // by popped topic with waiting messages
 	members    map[memberKey]memberState  // of a broadcasting group, with waiting messages
+	neglects   map[string]*neglect        // by topic with queues that no member may have chosen
+	roster     *roster                    // nil unless the members connect to each broker themselves
 }
 
 type topicState struct {
@@ -152,6 +155,7 @@ func (c *Checker) Check(now time.Time) {
 	}
 	maps.DeleteFunc(c.groups, func(_ string, s *groupState) bool { return s.round != c.round })
 	c.waits = p.parentWaits
+	c.previous = now
 	c.publish(p)
 }
 

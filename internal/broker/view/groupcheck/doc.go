@@ -6,6 +6,8 @@
 //   - A queue waits at a message that only a member with another filter wants (see package rollout).
 //   - Two processes use the same client id.
 //   - No member consumes a queue.
+//   - Members that choose their queues themselves leave some out.
+//   - A member does not reach all brokers. This takes the rosters of several brokers, see roster.go.
 //   - A member has stopped committing offsets, or a member of a group with deliver.to=all has stopped receiving.
 //   - A group consumes more slowly than messages arrive (see package lagtrend).
 //   - An ordered POP consumer does not get past one message, so the later messages cannot be delivered.

@@ -79,6 +79,8 @@ func (p *pass) checkGroup(g *Group) {
 			p.checkTopic(g, s, &g.Topics[i])
 		}
 	}
+	p.checkAssigned(g, s)
+	p.noteAttendance(g, s)
 	p.checkInFlight(g, s)
 	p.checkMembers(g, s)
 	p.checkTrends(g, s, len(p.found) > faultsBefore)

@@ -24,6 +24,9 @@ type Group struct {
 	// Topics are the topics that the group subscribes to and may read on this broker. Empty without CheckProgress.
 	Topics []Topic
 	Popped []string // those of Topics that the group pops
+	// Assigned has the topics in which the members may have chosen their queues themselves. It is empty without PullMode.
+	Assigned   []Topic
+	Attendance Attendance
 	// Consumes are the sorted names of the topics in which the group can fall behind. Unlike Topics, the list also
 	// exists for lite groups and for groups with deliver.to=all.
 	Consumes []string

@@ -73,11 +73,16 @@ func (r *reader) each(f func(*Group)) {
 func (r *reader) read(c *group.Consumers) {
 	g := &r.group
 	consumes := g.Consumes[:0]
+	assigned := g.Assigned[:0]
+	last := g.Attendance
 	*g = Group{
 		Name: c.Group, Members: g.Members[:0], Topics: g.Topics[:0], PullMode: c.Type == protocol.ConsumeActively,
 		LockOwner: g.LockOwner, Undelivered: g.Undelivered, Popped: g.Popped[:0], RateLimited: r.RateLimited != nil && r.RateLimited(c.Group),
 		NoOwners: c.Type == protocol.ConsumePop || c.Model == protocol.Broadcasting, Broadcasts: c.Model == protocol.Broadcasting,
 	}
+	g.Assigned = assigned
+	g.Attendance = Attendance{Connected: last.Connected[:0], Away: last.Away[:0], Topics: last.Topics[:0]}
+	r.readAttendance(c)
 	g.OtherGroups = r.OtherGroups
 	g.Coordinated = c.Coordinated()
 	settings := r.Groups.Get(c.Group)
@@ -131,6 +136,9 @@ func (r *reader) read(c *group.Consumers) {
 	}
 	if g.PullMode {
 		r.readFormerRetries(c)
+	}
+	if g.PullMode && !g.Coordinated {
+		r.readAssigned(c, settings)
 	}
 }
 

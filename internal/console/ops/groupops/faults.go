@@ -10,6 +10,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/groupcause"
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/display"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // FaultText returns the description of a fault.
@@ -25,6 +26,14 @@ func FaultText(c *api.Call, f *groupcause.Cause) string {
 	case f.Unpolled:
 		return c.Say("Member %s is a pull consumer that owns queues of topic %s, but shows no sign of polling them. Poll and commit in the application, or remove that consumer from the group.",
 			f.StuckMember(), f.Topic)
+	case f.Kind == protocol.FaultMemberMissesBroker:
+		return c.Say("Members that other brokers have are not connected to %s, so messages are consumed twice or not at all: %s.",
+			f.Broker, strings.Join(f.Clients, ", ")) + " " +
+			c.Say("Check the firewall between them and that broker, and the address that it advertises.")
+	case f.Kind == protocol.FaultUnassignedQueue:
+		return c.Say("The members choose their queues themselves, and leave out some of topic %s at %s. Messages that wait there: %d.",
+			f.Topic, strings.Join(f.Brokers(), ", "), f.Waiting) + " " +
+			c.Say("Restart the job with all queues, or let it discover new ones.")
 	case f.Rates == nil:
 		return f.Text
 	}
