@@ -38,7 +38,16 @@ func (r *Replay) refusal(queues []queue) error {
 		return nil
 	}
 	text := r.cannot(found)
-	if resets := strings.Join(r.resets(queues), " && "); resets != "" {
+	var deleted int64
+	for _, q := range queues {
+		deleted += q.Deleted
+	}
+	switch resets := strings.Join(r.resets(queues), " && "); {
+	case resets == "":
+	case deleted > 0:
+		text = safety.Say("%s. Up to %d of its messages have been deleted. A reset repeats the others, but also all later messages: %s",
+			text, deleted, resets)
+	default:
 		text = safety.Say("%s. A reset goes back far enough, but also repeats all later messages: %s", text, resets)
 	}
 	return safety.Refusal{Text: text}

@@ -178,9 +178,6 @@ func (r *Replay) describeCounts(p *change.Plan) {
 // Accuracy is the kind of the warning that names the times which a replay covers.
 const Accuracy safety.Kind = "accuracy"
 
-// usualExcess is by how much a replay may exceed its time at either end without a warning.
-const usualExcess = 20 * time.Second
-
 // describeGaps warns about what the replay lacks, and about what it has in excess.
 func (r *Replay) describeGaps(p *change.Plan, queues []queue) {
 	from, until := r.From.UnixMilli(), r.Until.UnixMilli()
@@ -214,10 +211,32 @@ func (r *Replay) describeGaps(p *change.Plan, queues []queue) {
 			p.Warn(safety.Unchecked, safety.Say("topic %s is left out, because no member subscribes to it now", topic))
 		}
 	}
-	if max(from-begin, end-until) > usualExcess.Milliseconds() {
+	if max(from-begin, end-until) > protocol.UsualExcess.Milliseconds() {
 		p.Warn(Accuracy, safety.Say("the history is coarse at that time, so the replay includes messages consumed from %s until %s",
 			timeText(begin), timeText(end)))
 	}
+	if early := r.countEarly(queues); early > 0 {
+		p.Warn(Accuracy, safety.Say(
+			"a message was still open at %s, so the replay includes later ones that may have been finished long before: up to %d",
+			timeText(from), early))
+	}
+}
+
+// countEarly returns how many messages the replay has only because an earlier one was open. See protocol.QueueHistory.Early.
+func (r *Replay) countEarly(queues []queue) (count int64) {
+	for _, q := range queues {
+		if q.Early == nil || q.Obstacle != "" {
+			continue
+		}
+		for _, c := range q.Consumed {
+			s := topicadmin.QueueSpan{Broker: q.broker, Topic: q.Topic, QueueID: q.QueueID}
+			s.First = max(c.First, q.Early.First+1)
+			s.End = min(c.End, q.Early.End)
+			r.Next.cut(&s)
+			count += max(s.Count(), 0)
+		}
+	}
+	return count
 }
 
 func timeText(ms int64) safety.Instant { return safety.Instant(time.UnixMilli(ms)) }

@@ -3,6 +3,8 @@
 
 package protocol
 
+import "time"
+
 // HistoryHeader is the header of GET_GROUP_HISTORY and BEGIN_REPLAY (both Goddard only). The first returns a
 // GroupHistory. The second changes nothing, and puts a replay into the audit log.
 type HistoryHeader struct {
@@ -34,12 +36,18 @@ type QueueHistory struct {
 	// Begin and End are the times that Consumed covers. They are 0 if the group has not moved.
 	Begin int64 `json:"begin"`
 	End   int64 `json:"end"`
+	// Early, if set, has the messages in Consumed that were delivered more than UsualExcess before the time. They are included
+	// because the first of them was still open, and the history does not know when the others were finished.
+	Early *OffsetRange `json:"early,omitempty"`
 	// Deleted is an upper limit of the consumed messages that are not stored any more.
 	Deleted int64 `json:"deleted"`
 	// Filtered is true if some messages in Consumed may not be for the group.
 	Filtered bool     `json:"filtered"`
 	Obstacle Obstacle `json:"obstacle,omitempty"`
 }
+
+// UsualExcess is by how much the history usually exceeds the requested time at either end, at most.
+const UsualExcess = 20 * time.Second
 
 // OffsetRange is a range of queue offsets. It does not include End.
 type OffsetRange struct {

@@ -446,3 +446,16 @@ func TestMasterWithoutSlavesDoesNotDateASkipBack(t *testing.T) {
 	s.wait(60)
 	s.want(0, 1, "at 0: [{0 100}]")
 }
+
+func TestOpenMessageWidensTheResult(t *testing.T) {
+	t.Parallel()
+	open := step{begin: 0, end: 15, from: 0, to: 500, committed: 0, delivered: 500}
+	var tr track
+	tr.add(open)
+	tr.add(step{begin: 90, end: 105, from: 0, to: 510, committed: 510, delivered: 510})
+	for begin, want := range map[int64]string{20: "<nil>", 95: "&{0 500}", 200: "<nil>"} {
+		if got := fmt.Sprint(tr.during(begin, begin+5).Early); got != want {
+			t.Errorf("from second %d on: %s, want %s", begin, got, want)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"math/bits"
 	"slices"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -90,6 +91,7 @@ func (t *track) thinned(now, horizon, first int64) (thin track, deleted bool) {
 // during returns what the group may have consumed in the seconds from begin to end, and where it was at begin.
 func (t *track) during(begin, end int64) (q protocol.QueueHistory) {
 	var before *step // the last step that has ended earlier
+	var early int64  // the offset after the messages that were delivered long before
 	reached := false
 	for s := range (&decoder{rest: t.encoded}).steps() {
 		q.Started = min(cmp.Or(q.Started, s.begin*1000), s.begin*1000)
@@ -97,6 +99,9 @@ func (t *track) during(begin, end int64) (q protocol.QueueHistory) {
 		case reached:
 		case s.end < begin:
 			before = &s
+			if s.end < begin-int64(protocol.UsualExcess/time.Second) {
+				early = s.delivered
+			}
 		default:
 			reached = true
 			q.Position = s.from
@@ -115,6 +120,9 @@ func (t *track) during(begin, end int64) (q protocol.QueueHistory) {
 	}
 	if before != nil && before.committed < before.delivered { // A member may have handled these messages much later.
 		q.Consumed = append(q.Consumed, protocol.OffsetRange{First: before.committed, End: before.delivered})
+		if early = min(early, before.delivered); early > before.committed+1 {
+			q.Early = &protocol.OffsetRange{First: before.committed, End: early}
+		}
 	}
 	q.Consumed = union(q.Consumed)
 	q.Since = t.since * 1000
