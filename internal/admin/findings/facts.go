@@ -50,6 +50,8 @@ type Facts struct {
 	Checks    map[string]*protocol.GroupCheck // by broker group
 	ChecksErr error                           // is why some of Checks are missing
 	Faults    []groupcause.Cause
+	// KeepsUp has groups in which no message has waited for long. It is needed only while the facts are Blind.
+	KeepsUp []string
 
 	// Only a caller that measures again and again knows the remaining facts.
 
@@ -164,6 +166,7 @@ func gather(ctx context.Context, a *admin.Conn, t admin.Target, within string, q
 	for _, n := range clusteradmin.WithoutMaster(nodes) {
 		f.Masterless = append(f.Masterless, n.Name)
 	}
+	f.gatherProgress(ctx, a, t)
 	return f
 }
 

@@ -56,30 +56,6 @@ func (f *Facts) showGroup(group string) string {
 	return "group describe " + admin.ShellWord(group)
 }
 
-// Blind reports whether findings about groups may be missing for a while, as during and after an election.
-func (f *Facts) Blind() bool {
-	isNew := func(n clusteradmin.NodeInfo) bool { return n.Table[protocol.NewMasterKey] != "" }
-	failed := f.ChecksErr != nil && !errors.Is(f.ChecksErr, groupadmin.ErrNoCheck)
-	return failed || f.refusing() || slices.ContainsFunc(f.Nodes, isNew)
-}
-
-// recallGroups adds the findings about groups that last in the history, so that an election does not look like their end.
-func (j *judgement) recallGroups() {
-	found := map[key]bool{}
-	for i := range j.list {
-		found[j.list[i].key()] = true
-	}
-	h, _ := HistoryIn(j.Reports)
-	for _, e := range h {
-		if e.Scope == OfGroup && e.Until.IsZero() && !found[e.key()] {
-			e.Cause = j.Say("Last known, because not all brokers can check it now: %s", e.Cause)
-			e.Since = e.Latest
-			e.recalled = true
-			j.list = append(j.list, e.Finding)
-		}
-	}
-}
-
 // consumers adds the faults of groups, and the messages for which nobody cares.
 func (j *judgement) consumers() {
 	faulty := map[string]bool{}

@@ -45,7 +45,16 @@ func (s *Snapshot) Facts(silent func(addr string) bool) *findings.Facts {
 		NameServers: s.NameServers,
 	}
 	s.AddMeasured(f, silent)
+	if !s.Incomplete && f.Blind() {
+		f.KeepsUp = s.GroupsThat(s.keepsUp)
+	}
 	return f
+}
+
+// keepsUp reports whether a group belongs to findings.Facts.KeepsUp.
+func (s *Snapshot) keepsUp(name string) bool {
+	g := s.Groups[name]
+	return g.Lag == 0 || (g.Behind > 0 && g.Behind <= findings.KeepsUpWithin)
 }
 
 // AddMeasured adds the facts that only repeated measurements show. For silent, see Absent.

@@ -410,3 +410,24 @@ func TestTeamGetsTheStatusOfItsGroups(t *testing.T) {
 		}
 	})
 }
+
+func TestLastKnownFindingEndsWithItsBacklog(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		o := newOutage(t)
+		o.cluster()
+		o.run("produce orders first")
+		o.run("consume orders --from beginning --max 1 --group billing")
+		o.run("produce orders unread")
+		o.await(findings.NoMembers, findings.Warning)
+		time.Sleep(20 * time.Second) // The history has the finding.
+		o.run(o.election("broker-a"))
+		time.Sleep(20 * time.Second)
+		if list, code := o.status(""); code != 1 || !strings.Contains(subjects(list), "no_members:billing") {
+			t.Fatalf("after the election: exit code %d and %+v", code, list)
+		}
+		o.run("consume orders --max 1 --group billing")
+		if list, code := o.status(""); code != 0 {
+			t.Errorf("without a backlog: exit code %d and %+v", code, list)
+		}
+	})
+}
