@@ -37,11 +37,16 @@ func (c *call) repeat(f func() error) error {
 	}
 }
 
+// clusterList fails only if no name server responds, as RocketMQ's tool does. It is the usual health check of a name
+// server, which must pass before the brokers start, and also if their addresses are for other networks.
 func clusterList(c *call) error {
 	return c.repeat(func() error {
-		infos, err := clusteradmin.NodeInfos(c.ctx, c.admin, c.cluster())
-		if infos == nil {
+		if _, err := c.admin.Clusters(c.ctx); err != nil {
 			return err
+		}
+		infos, err := clusteradmin.NodeInfos(c.ctx, c.admin, c.cluster())
+		if err != nil {
+			c.admin.Notice("%v", withCode(err))
 		}
 		if c.has("m") {
 			c.printf("%-16s  %-32s %14s %14s %14s %14s\n", "#Cluster Name", "#Broker Name", "#InTotalYest", "#OutTotalYest", "#InTotalToday", "#OutTotalToday")
@@ -53,7 +58,7 @@ func clusterList(c *call) error {
 				c.printf("%-16s  %-32s %14d %14d %14d %14d\n", n.Cluster, n.Name, day("Put", "YesterdayMorning", "TodayMorning"),
 					day("Get", "YesterdayMorning", "TodayMorning"), day("Put", "TodayMorning", "TodayNow"), day("Get", "TodayMorning", "TodayNow"))
 			}
-			return err
+			return nil
 		}
 		const row = "%-22s  %-22s  %-4v  %-22s %-16s  %16s  %30s  %-22s  %11s  %-12s  %-8s  %10s\n"
 		c.printf("%-22s  %-22s  %-4s  %-22s %-16s  %16s  %30s  %-22s  %-11s  %-12s  %-8s  %-10s\n", "#Cluster Name", "#Broker Name", "#BID", "#Addr", "#Version",
@@ -73,7 +78,7 @@ func clusterList(c *call) error {
 					n.Number("timerEnqueueTps"), n.Number("timerDequeueTps")),
 				t["pageCacheLockTimeMills"], fmt.Sprintf("%.2f", hours), fmt.Sprintf("%.4f", n.Number("commitLogDiskRatio")), t["brokerActive"])
 		}
-		return err
+		return nil
 	})
 }
 
@@ -258,13 +263,13 @@ func statsAll(c *call) error {
 	if err != nil {
 		return err
 	}
+	c.printf("%-64s  %-64s %12s %11s %11s %14s %14s\n", "#Topic", "#Consumer Group", "#Accumulation", "#InTPS", "#OutTPS", "#InMsg24Hour", "#OutMsg24Hour")
 	if only := c.get("t", ""); only != "" {
 		if !slices.Contains(topics, only) {
-			return &admin.MissingError{What: "topic", Name: only, Err: admin.ErrNoTopic}
+			return c.unlessNoBrokers(&admin.MissingError{What: "topic", Name: only, Err: admin.ErrNoTopic})
 		}
 		topics = []string{only}
 	}
-	c.printf("%-64s  %-64s %12s %11s %11s %14s %14s\n", "#Topic", "#Consumer Group", "#Accumulation", "#InTPS", "#OutTPS", "#InMsg24Hour", "#OutMsg24Hour")
 	for _, topic := range topics {
 		if protocol.IsRetryTopic(topic) || protocol.IsDeadLetterTopic(topic) {
 			continue

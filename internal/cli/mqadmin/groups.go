@@ -160,7 +160,7 @@ func deleteSubGroup(c *call) error {
 func getConsumerConfig(c *call) error {
 	masters, err := c.admin.Masters(c.ctx, admin.AllClusters)
 	if err != nil {
-		return err
+		return c.unlessNoBrokers(err)
 	}
 	configs, err := groupadmin.Group(c.ctx, c.admin, admin.AllClusters, c.values["g"])
 	if c.partial(err) != nil {
@@ -191,7 +191,7 @@ func consumerProgress(c *call) error {
 	t := c.cluster()
 	groups, err := groupadmin.Groups(c.ctx, c.admin, t)
 	if c.partial(err) != nil {
-		return err
+		return c.unlessNoBrokers(err)
 	}
 	for _, group := range slices.Sorted(maps.Keys(groups)) {
 		if protocol.IsPredefinedGroup(group) || strings.HasPrefix(group, protocol.SystemGroupPrefix) {

@@ -33,6 +33,16 @@ func (c *call) skipped(err error) bool {
 	return failed
 }
 
+// unlessNoBrokers returns nil if the name servers respond and know no broker, and otherwise err. It is for the queries
+// that RocketMQ's tool then ends with an empty result.
+func (c *call) unlessNoBrokers(err error) error {
+	if info, failure := c.admin.Clusters(c.ctx); failure != nil || len(info.BrokerAddrTable) > 0 {
+		return err
+	}
+	c.admin.Notice("no broker is registered")
+	return nil
+}
+
 // findGroup narrows a target to the clusters of a topic or, if topic is "", to those with the retry topic of the group, as RocketMQ's tool
 // does. It is an error if the group does not exist there.
 func (c *call) findGroup(t admin.Target, group, topic string) (admin.Target, error) {

@@ -64,3 +64,26 @@ func TestQueryByKeyBeyondTheLimitOfTheBroker(t *testing.T) {
 		}
 	}
 }
+
+// Apache's tool 5.5.0 prints no error for these commands, and one for the others.
+func TestMQAdminWithoutBrokers(t *testing.T) {
+	t.Parallel()
+	c := &mqadminCluster{T: t, Cluster: testcluster.Start(t, testcluster.Config{})}
+	c.Brokers[0].Stop()
+	for line, want := range map[string]string{
+		"clusterList": "#Cluster Name", "clusterList -m": "#InTotalYest", "clusterList -c DefaultCluster": "#Cluster Name",
+		"topicList": "", "topicList -c": "#Topic", "statsAll": "#Topic", "statsAll -t orders": "#Topic", "consumerProgress": "#Group",
+		"getConsumerConfig -g billing": "", "getNamesrvConfig": "listenPort", "cleanExpiredCQ": "", "wipeWritePerm -b broker-a": "OK, 0",
+	} {
+		if out, err := c.run(line); err != nil || !strings.Contains(out, want) {
+			t.Errorf("%s: %v, want %q in: %s", line, err, want, out)
+		}
+	}
+	for _, line := range []string{
+		"brokerStatus -c DefaultCluster", "topicRoute -t orders", "consumerProgress -g billing", "updateTopic -c DefaultCluster -t orders",
+	} {
+		if out, err := c.run(line); err == nil {
+			t.Errorf("%s succeeds: %s", line, out)
+		}
+	}
+}

@@ -47,5 +47,9 @@ func TestFrozenBrokerOfAnotherCluster(t *testing.T) {
 			}
 		})
 	}
+	var out strings.Builder
+	if err := mqadmin.Run(t.Context(), open, []string{"clusterList"}, &out); err != nil || !strings.Contains(out.String(), "broker-a") {
+		t.Errorf("the health check of the name server: %v: %s", err, &out)
+	}
 	commands.Wait()
 }
