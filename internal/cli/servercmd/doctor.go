@@ -115,7 +115,7 @@ func (f *serverFlags) diagnose(cmd *cobra.Command, role string) []doctor.Finding
 	if err := s.checkReach(); err != nil {
 		findings = append(findings, doctor.Finding{Check: check, Severity: doctor.Failure, Text: err.Error()})
 	}
-	if err := f.checkJavaStore(s, cmd.Flags()); err != nil {
+	if err := f.checkJavaStore(s, cmd.Flags(), imageStores); err != nil {
 		findings = append(findings, doctor.Finding{Check: "Java store", Severity: doctor.Failure, Text: err.Error()})
 	}
 	if err := f.loadDefinitions(s); err != nil {

@@ -51,7 +51,8 @@ func newRunCommand(cmd *cobra.Command, r roles) *cobra.Command {
 			return unsupportedError(unsupported)
 		}
 		accessFault := cmp.Or(s.accessFault, f.checkChoice(s, cmd, cmd.Name()))
-		err = errors.Join(accessFault, f.checkVariables(s, r, os.Environ()), s.checkReach(), f.loadDefinitions(s), f.checkJavaStore(s, cmd.Flags()))
+		err = errors.Join(accessFault, f.checkVariables(s, r, os.Environ()), s.checkReach(), f.loadDefinitions(s),
+			f.checkJavaStore(s, cmd.Flags(), imageStores))
 		if err != nil {
 			return err
 		}
