@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -52,6 +53,15 @@ func TestSimilarNames(t *testing.T) {
 	} {
 		if got := similar(name, names); !slices.Equal(got, want) {
 			t.Errorf("%q: %q, want %q", name, got, want)
+		}
+	}
+}
+
+func TestNoAdviceAboutTLSAfterAConnectionHasWorked(t *testing.T) {
+	t.Parallel()
+	for err, want := range map[error]bool{remoting.ErrClosed: true, remoting.ErrInterrupted: false} {
+		if got := new(Connection).Explain(err).Error(); strings.Contains(got, "TLS") != want {
+			t.Errorf("%s, want advice about TLS: %t", got, want)
 		}
 	}
 }

@@ -24,7 +24,7 @@ const (
 	serverCertUnusable            // for any other reason
 	clientCertExpired             // the server has said so
 	handshakeRefused              // the server has sent the alert handshake_failure
-	connectionClosed              // TLS is only one of the possible causes
+	connectionClosed              // before the server has sent anything; TLS is only one of the possible causes
 )
 
 // tlsFailureOf returns how TLS may have caused err.
@@ -44,7 +44,7 @@ func tlsFailureOf(err error) tlsFailure {
 	if failure := untypedTLSFailure(err); failure != notTLS {
 		return failure
 	}
-	if errors.Is(err, remoting.ErrClosed) {
+	if errors.Is(err, remoting.ErrClosed) && !errors.Is(err, remoting.ErrInterrupted) {
 		return connectionClosed
 	}
 	return notTLS

@@ -214,7 +214,7 @@ func (t *callTable) add(c *Conn, k call) (int32, error) {
 		return 0, t.closed
 	}
 	if t.retired {
-		return 0, fmt.Errorf("%s: %w", c.RemoteAddr(), ErrClosed)
+		return 0, c.closedError()
 	}
 	if t.byID == nil {
 		t.byID = make(map[int32]call)

@@ -323,3 +323,27 @@ func TestRequestsToASlowPeer(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestClosedConnectionSaysWhetherItHadWorked(t *testing.T) {
+	t.Parallel()
+	const hangUp = 2
+	addr, _ := serve(t, handlerFunc(func(x *Exchange) {
+		if x.Request.Code == hangUp {
+			_ = x.Conn.Close()
+			return
+		}
+		echo(x)
+	}), nil)
+	for _, worked := range []bool{false, true} {
+		c := connect(t, addr, nil, nil)
+		if worked {
+			if _, err := c.Call(bounded(t), &Command{Code: 1}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		_, err := c.Call(bounded(t), &Command{Code: hangUp})
+		if !errors.Is(err, ErrClosed) || errors.Is(err, ErrInterrupted) != worked {
+			t.Errorf("worked = %t: %v, interrupted = %t", worked, err, errors.Is(err, ErrInterrupted))
+		}
+	}
+}

@@ -6,7 +6,6 @@ package remoting
 import (
 	"crypto/x509"
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -179,7 +178,7 @@ func (c *Conn) end(reason error) {
 	c.in.drop()
 	c.x.clear()
 	c.out.join()
-	c.calls.failAll(fmt.Errorf("%s: %w", c.RemoteAddr(), ErrClosed))
+	c.calls.failAll(c.closedError())
 	c.logEnd()
 	if c.cfg.ConnClosed != nil {
 		c.cfg.ConnClosed(c, c.reason)

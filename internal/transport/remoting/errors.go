@@ -6,12 +6,15 @@ package remoting
 import (
 	"context"
 	"errors"
+	"fmt"
 )
 
 var (
 	// ErrClosed is returned for calls on a closed connection or client, and for calls that waited for a response when the
 	// connection was closed. It is wrapped with the peer's address.
 	ErrClosed = errors.New("connection closed")
+	// ErrInterrupted is the ErrClosed of a connection on which the peer had sent data. So the peer had accepted it.
+	ErrInterrupted = fmt.Errorf("%w", ErrClosed)
 	// ErrTimeout is the error of a call that got no response before its deadline. It is also a context.DeadlineExceeded. The
 	// connection stays open; a late response is dropped.
 	ErrTimeout error = timeoutError{}
@@ -47,3 +50,11 @@ type FrameError struct{ Reason string }
 func (e *FrameError) Error() string { return "bad frame: " + e.Reason }
 
 func badFrame(reason string) error { return &FrameError{Reason: reason} }
+
+// closedError returns the error for the calls on a closed connection.
+func (c *Conn) closedError() error {
+	if c.received.Load() > 0 {
+		return fmt.Errorf("%s: %w", c.RemoteAddr(), ErrInterrupted)
+	}
+	return fmt.Errorf("%s: %w", c.RemoteAddr(), ErrClosed)
+}

@@ -101,8 +101,10 @@ func (c *Conn) write(cmd *Command, m meta, flush bool) error {
 	if err := o.appendLocked(cmd, m, direct); err != nil {
 		o.mu.Unlock()
 		switch err {
-		case ErrClosed, ErrPeerSlow:
-			if err == ErrPeerSlow && m.isResponse() {
+		case ErrClosed:
+			return c.closedError()
+		case ErrPeerSlow:
+			if m.isResponse() {
 				c.shut(err) // otherwise the peer would wait for this response
 			}
 			return fmt.Errorf("%s: %w", c.RemoteAddr(), err)
