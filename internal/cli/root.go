@@ -56,6 +56,10 @@ func Run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer
 		command.CompleteFlags(root)
 	}
 	root.SetArgs(servercmd.WithProxyOptions(args))
+	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
+		command.BeginUnlessClient(cmd)
+		return hints.Check(cmd, args)
+	}
 	root.SetIn(in)
 	root.SetOut(out)
 	root.SetErr(errOut)
@@ -116,10 +120,9 @@ func newRoot(add func(root *cobra.Command)) *cobra.Command {
 			"RocketMQ 4.9 to 5.x work with it unchanged. 'goddard server' starts everything in one process.\n\n" +
 			"A command with the flag --max also accepts it as --limit, and the other way round.\n\n" +
 			"The exit code is 0 on success, 1 if a command failed, and 2 for invalid arguments.",
-		Version:          buildinfo.Current().String(),
-		SilenceUsage:     true,
-		SilenceErrors:    true,
-		PersistentPreRun: command.BeginUnlessClient,
+		Version:       buildinfo.Current().String(),
+		SilenceUsage:  true,
+		SilenceErrors: true,
 	}
 	root.AddGroup(
 		&cobra.Group{ID: groupServers, Title: "Servers:"},

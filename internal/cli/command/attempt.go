@@ -45,7 +45,7 @@ func attemptOf(cmd *cobra.Command) *Attempt {
 func BeginWork(cmd *cobra.Command) { attemptOf(cmd).beginWork() }
 
 // BeginUnlessClient calls BeginWork for a command that has no Connection. It is called before each command runs.
-func BeginUnlessClient(cmd *cobra.Command, _ []string) {
+func BeginUnlessClient(cmd *cobra.Command) {
 	if cmd.Flags().Lookup(contextFlag) == nil {
 		BeginWork(cmd)
 	}

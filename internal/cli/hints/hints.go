@@ -27,6 +27,8 @@ type Hint struct {
 	When func(flags *pflag.FlagSet, value string) bool
 	// Warns is true if the command can succeed despite the mistake. Other flags get their hint only after a failure.
 	Warns bool
+	// Refuses is true if the command must not run, because the mistake could not be undone.
+	Refuses bool
 }
 
 // Split returns the items of Hint.At or Hint.Typed.
@@ -50,6 +52,22 @@ func For(cmd *cobra.Command, args []string, failed bool) []string {
 		}
 	}
 	return found
+}
+
+// Check returns an error if a command line, whose flags are parsed, has a mistake that is refused. For then has the advice.
+func Check(cmd *cobra.Command, args []string) error {
+	path := strings.Join(strings.Fields(cmd.CommandPath())[1:], " ")
+	for _, h := range ambiguousFlags() {
+		if !h.Refuses || h.At != path {
+			continue
+		}
+		for typed := range typedFlags(cmd.Flags(), args) {
+			if h.forFlag(cmd.Flags(), typed) != "" {
+				return fmt.Errorf("%s %s is ambiguous, so nothing was done", typed.name, typed.value)
+			}
+		}
+	}
+	return nil
 }
 
 // forCommand returns the first hint for the word that follows path in args.

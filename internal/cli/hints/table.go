@@ -134,11 +134,11 @@ func foreignFlags() []Hint {
 func ambiguousFlags() []Hint {
 	return []Hint{
 		{
-			At:     "produce",
-			Typed:  "-q",
-			Advice: "a queue after it is sent as a message. Use --queue NUMBER, or put -- before the messages",
-			When:   isQueue,
-			Warns:  true,
+			At:      "produce",
+			Typed:   "-q",
+			Advice:  "it takes no value. Use --queue NUMBER, or put -- before the messages",
+			When:    isQueue,
+			Refuses: true,
 		},
 		{
 			At:     "topic create",

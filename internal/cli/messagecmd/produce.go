@@ -282,14 +282,25 @@ func (s *lineSender) outcome(ctx context.Context) error {
 	sent, failed := s.sent, s.failed
 	switch {
 	case failed > 0 && s.stopped: // Counting the rest could block on the input.
-		return fmt.Errorf("%d of %d messages were not sent; stopped after message %[2]d, and skipped any further input",
-			failed, sent+failed)
+		return fmt.Errorf("%s; stopped after message %d, and skipped any further input", s.failureSummary(), sent+failed)
 	case failed > 0:
-		return fmt.Errorf("%d of %d messages were not sent", failed, sent+failed)
+		return errors.New(s.failureSummary())
 	case ctx.Err() != nil:
 		return fmt.Errorf("interrupted after %d messages", sent)
 	}
 	return nil
+}
+
+// failureSummary returns the numbers of the messages that have failed.
+func (s *lineSender) failureSummary() string {
+	unsent, all := s.failed-s.unconfirmed, s.sent+s.failed
+	switch {
+	case s.unconfirmed == 0:
+		return fmt.Sprintf("%d of %d messages were not sent", unsent, all)
+	case unsent == 0:
+		return fmt.Sprintf("%d of %d messages were not confirmed, and may be stored", s.unconfirmed, all)
+	}
+	return fmt.Sprintf("%d of %d messages were not sent, and %d more were not confirmed, and may be stored", unsent, all, s.unconfirmed)
 }
 
 // messageOf returns the template m with the body and the keys of one line.

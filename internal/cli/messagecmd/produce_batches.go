@@ -44,6 +44,7 @@ type lineSender struct {
 
 	pending      []*client.Message // read, but not sent yet
 	sent, failed int
+	unconfirmed  int       // those of the failed messages that may be stored
 	streak       int       // the sends that have succeeded since the last failure
 	stopped      bool      // true if further sends would fail
 	patientUntil time.Time // the end of the time in which sends wait for a quota
@@ -214,6 +215,9 @@ func (s *lineSender) count(ctx context.Context, err error) {
 		s.stopped = true
 	default:
 		s.failed++
+		if failure, ok := errors.AsType[*client.Error](err); ok && failure.MaybeStored {
+			s.unconfirmed++
+		}
 		s.streak = 0
 		s.failures.add(s.sent+s.failed, err)
 		s.stopped = isPermanent(err)

@@ -18,8 +18,6 @@ func TestMistakenShortFlagsWarn(t *testing.T) {
 	c := testcluster.Start(t, testcluster.Config{})
 	must(t, c, "", "topic", "create", "orders", "quiet", "-q", "2")
 	for line, want := range map[string]string{
-		"produce orders -q 1 hi":                 "--queue NUMBER",
-		"produce orders -q broker-a:1":           "--queue NUMBER",
 		"topic create four -p 4":                 "--queues NUMBER",
 		"topic create six -p 6 -q 2":             "",
 		"topic create long --perm 6":             "",
@@ -38,7 +36,13 @@ func TestMistakenShortFlagsWarn(t *testing.T) {
 			t.Errorf("%s: %+v, want %q", line, got, want)
 		}
 	}
-	if sent := bodies(t, c, "orders"); !slices.Equal(sent, []string{"1", "broker-a:1", "hi"}) {
-		t.Errorf("the warning has changed what is sent: %q", sent)
+	for _, line := range []string{"produce orders -q 1 hi", "produce orders -q broker-a:1"} {
+		if got := run(t, c, "", strings.Fields(line)...); got.code != exitUsage || !strings.Contains(got.err, "--queue NUMBER") {
+			t.Errorf("%s: %+v, want a refusal", line, got)
+		}
+	}
+	must(t, c, "", "produce", "orders", "-q", "--", "2")
+	if sent := bodies(t, c, "orders"); !slices.Equal(sent, []string{"2"}) {
+		t.Errorf("a refused command has sent messages: %q", sent)
 	}
 }
