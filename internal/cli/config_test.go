@@ -37,7 +37,7 @@ func TestConvertConfig(t *testing.T) {
 	got := printed(t, "config", "convert", conf, acl)
 	const want = "# Converted from a configuration of RocketMQ. See docs/reference/configuration.md.\n" +
 		"brokerName=broker-b\nfileReservedTime=48\naclEnable=true\nbrokerRole=SYNC_MASTER\nlistenPort=10921\nstorePathRootDir=/home/mq/store\n"
-	if got.code != exitOK || got.out != want {
+	if got.code != exitFailed || got.out != want { // One value is invalid.
 		t.Errorf("exit %d, output\n%s\nwant\n%s", got.code, got.out, want)
 	}
 	for _, text := range []string{
@@ -57,6 +57,7 @@ func TestConvertConfig(t *testing.T) {
 		t.Error("the notes contain a secret")
 	}
 	to := filepath.Join(dir, "goddard.conf")
+	conf = writeFile(t, conf, "fileReservedTime=48\nwarmMapedFileEnable=true\n")
 	if got := printed(t, "config", "convert", conf, "--to", to); got.code != exitOK {
 		t.Fatal(got.err)
 	}
@@ -65,6 +66,30 @@ func TestConvertConfig(t *testing.T) {
 	}
 	if got := printed(t, "config", "convert", conf, "--to", to); got.code != exitFailed {
 		t.Errorf("an existing file was replaced: exit %d", got.code)
+	}
+}
+
+func TestConvertFailsForAValueWithAComment(t *testing.T) {
+	t.Parallel()
+	got := printed(t, "config", "convert", writeFile(t, filepath.Join(t.TempDir(), "broker.conf"), "fileReservedTime=720 # 30 days\n"))
+	if got.code != exitFailed || !strings.Contains(got.err, "left out: fileReservedTime=720") {
+		t.Errorf("%+v", got)
+	}
+}
+
+func TestShortBackupIntervalNeedsAUnit(t *testing.T) {
+	t.Parallel()
+	for value, want := range map[string]string{
+		"1440": "", "59999": "", "60000": "60000", "1440m": "86400000", "1440ms": "1.44s", "30s": "30s",
+	} {
+		file := writeFile(t, filepath.Join(t.TempDir(), "broker.conf"), "backupInterval="+value+"\n")
+		for _, source := range [][]string{{"--set", "backupInterval=" + value}, {"-c", file}} {
+			got := printed(t, append([]string{"broker", "--print-config"}, source...)...)
+			refused := got.code != exitOK && strings.Contains(got.err, "want a unit for less than a minute")
+			if refused != (want == "") || !refused && !strings.Contains(got.out, "backupInterval="+want) {
+				t.Errorf("%s: exit code %d, want %q: %s", source, got.code, want, got.err)
+			}
+		}
 	}
 }
 

@@ -51,7 +51,7 @@ func TestConvertUsesTheValuesThatAServerWould(t *testing.T) {
 func TestConvertNamesWhatWouldStopTheStart(t *testing.T) {
 	t.Parallel()
 	got := printed(t, "config", "convert", writeFile(t, filepath.Join(t.TempDir(), "f"), "brokerName=two words\n"))
-	if !strings.Contains(got.err, "no server starts with the converted file: brokerName=") {
+	if got.code != exitFailed || !strings.Contains(got.err, "no server starts with the converted file: brokerName=") {
 		t.Errorf("%+v", got)
 	}
 }

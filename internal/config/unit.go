@@ -52,15 +52,30 @@ func bytesOf(text string) (string, bool) {
 
 // WithoutUnit returns the value of a setting in the form that is stored and sent. A duration or size becomes the bare
 // number that RocketMQ and all releases read: for fileReservedTime, "7d" becomes "168". Other values are returned as they
-// are, including those that CheckUnit refuses.
+// are, including those that CheckUnit refuses, and the short times that need their unit.
 func WithoutUnit(key, value string) string {
 	if bytes, ok := bytesOf(value); ok && isSize(key) {
 		return bytes
 	}
-	if unit := UnitOf(key); unit != 0 {
-		value, _ = textvalue.WithoutUnit(value, unit)
+	unit := UnitOf(key)
+	if unit == 0 {
+		return value
 	}
-	return value
+	number, _ := textvalue.WithoutUnit(value, unit)
+	if needsUnit(key, number) {
+		return value
+	}
+	return number
+}
+
+// needsUnit reports whether a number is so small for a setting that its author may have meant a larger unit. Backups at
+// an interval of 1440 ms would replace all older ones within seconds.
+func needsUnit(key, number string) bool {
+	if key != "backupInterval" {
+		return false
+	}
+	ms, err := strconv.ParseInt(strings.TrimSpace(number), 10, 64)
+	return err == nil && ms > 0 && ms < time.Minute.Milliseconds()
 }
 
 // CheckUnit returns an error if a value is a duration that the unit of its setting cannot hold, or a size with an

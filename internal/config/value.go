@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 )
@@ -99,8 +100,15 @@ func (f *Field) set(v reflect.Value, text string) error {
 	case reflect.Slice:
 		v.Set(splitList(text, v.Type(), f.Port))
 	default:
+		if needsUnit(f.Key, text) {
+			return &ValueError{Key: f.Key, Value: text, Want: "a unit for less than a minute, such as " + text + "m or " + text + "ms"}
+		}
+		number := WithoutUnit(f.Key, text)
+		if f.Unit != 0 {
+			number, _ = textvalue.WithoutUnit(number, f.Unit) // A text that is no duration stays as it is.
+		}
 		lo, hi := f.bounds()
-		n, err := strconv.ParseInt(WithoutUnit(f.Key, text), 10, 64)
+		n, err := strconv.ParseInt(number, 10, 64)
 		if errors.Is(err, strconv.ErrRange) || n > hi || n < lo && f.Min == nil {
 			bounded := *f // so that the error names the bounds of the type
 			bounded.Min, bounded.Max = &lo, &hi
@@ -132,7 +140,11 @@ func (f *Field) text(v reflect.Value) string {
 		}
 		return strings.Join(parts, ";")
 	default:
-		return strconv.FormatInt(v.Int()/max(int64(f.Unit), 1), 10)
+		number := strconv.FormatInt(v.Int()/max(int64(f.Unit), 1), 10)
+		if needsUnit(f.Key, number) {
+			return time.Duration(v.Int()).String()
+		}
+		return number
 	}
 }
 

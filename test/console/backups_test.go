@@ -30,7 +30,7 @@ func (b *browser) inEachLanguage(name, path, english, chinese string) {
 }
 
 func TestBackupsAndTopicSizes(t *testing.T) {
-	s := startServer(t, nil, "--set", "backupURL=file://"+t.TempDir(), "--set", "backupInterval=2000", "--set", "backupKeep=3",
+	s := startServer(t, nil, "--set", "backupURL=file://"+t.TempDir(), "--set", "backupInterval=2s", "--set", "backupKeep=3",
 		"--set", "tieredStoreURL=file://"+t.TempDir(), "--set", "tieredUploadDelay=100")
 	for _, args := range [][]string{
 		{"topic", "create", "orders", "-a", "tiered.local.time=1"}, {"topic", "create", "empty"}, {"produce", "orders", strings.Repeat("x", 3000)},

@@ -23,7 +23,7 @@ func testScheduledBackupsSurviveTheirServer(t *testing.T) {
 	const created = "scheduled backup created"
 	dir := t.TempDir()
 	url := "file://" + dir
-	c := newCluster(t, 3, setup{set: []string{"backupURL=" + url, "backupInterval=1000", "backupKeep=2"}})
+	c := newCluster(t, 3, setup{set: []string{"backupURL=" + url, "backupInterval=1s", "backupKeep=2"}})
 	c.startAll()
 	c.waitInSync()
 	names := c.clients().nameServer
@@ -116,7 +116,7 @@ func testClustersWithOneNameShareAnArchive(t *testing.T) {
 	scheduled("", "3600000", 1)
 	original, restored := list(), restoreBackup(t, url)
 	scheduled(restored, "3600000", 1) // the recent backup of the original does not count
-	scheduled(restored, "1000", 2)
+	scheduled(restored, "1s", 2)
 	mustRun(t, "", "backup", "prune", url, "--keep", "1")
 	if got := list(); !strings.HasPrefix(got, original) || strings.Count(got, "DefaultCluster") != 2 {
 		t.Fatalf("want %sand one backup of the restored server, got\n%s", original, got)

@@ -31,7 +31,9 @@ lists what differs: settings without an effect, unknown keys and invalid values,
 ignores silently, and defaults that are not those of RocketMQ.
 
 Conversion is not necessary: goddard broker -c reads broker.conf as it is, and goddard proxy -pc
-reads rmq-proxy.json. But an invalid value stops their start.`,
+reads rmq-proxy.json. But an invalid value stops their start.
+
+The exit code is 1 if an invalid value is left out, or if no server would start with the result.`,
 		Example: "  goddard config convert conf/broker.conf conf/plain_acl.yml --to goddard.conf",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, files []string) error {
@@ -55,6 +57,9 @@ reads rmq-proxy.json. But an invalid value stops their start.`,
 			for _, note := range c.notes {
 				cmd.PrintErrln(note)
 			}
+			if c.mistakes > 0 {
+				return fmt.Errorf("the result is incomplete or invalid: correct the mistakes above (%d), and convert again", c.mistakes)
+			}
 			return nil
 		},
 	}
@@ -69,6 +74,8 @@ type conversion struct {
 	given   []config.KV
 	notes   []string // what differs
 	keys    map[string]bool
+	// mistakes counts the notes about what would stop the start of a server.
+	mistakes int
 }
 
 func newConversion() *conversion {
@@ -79,6 +86,12 @@ func newConversion() *conversion {
 
 func (c *conversion) note(format string, args ...any) {
 	c.notes = append(c.notes, fmt.Sprintf(format, args...))
+}
+
+// mistake adds a note that makes the command fail.
+func (c *conversion) mistake(format string, args ...any) {
+	c.note(format, args...)
+	c.mistakes++
 }
 
 // readSettings reads a properties file.
@@ -114,7 +127,7 @@ func (c *conversion) readProxy(file string) error {
 func (c *conversion) add(layer config.Layer) {
 	c.notes = append(c.notes, layer.Warnings...)
 	for _, err := range layer.Faults {
-		c.note("left out: %v", err)
+		c.mistake("left out: %v", err)
 	}
 	for _, s := range accessLayer(layer).Settings {
 		if !c.convert(s) {
@@ -135,7 +148,7 @@ func (c *conversion) convert(s config.Setting) (known bool) {
 		}
 		switch {
 		case err != nil:
-			c.note("%s: left out: %v", s.Where, err)
+			c.mistake("%s: left out: %v", s.Where, err)
 		case c.keys[s.Key] && r.Value == "true" && config.AsksForProtection(s.KV): // no file turns off what another one asks for
 			c.given[slices.IndexFunc(c.given, func(kv config.KV) bool { return kv.Key == s.Key })].Value = r.Value
 		case c.keys[s.Key] && !slices.Contains(c.given, config.KV{Key: s.Key, Value: r.Value}):
@@ -158,7 +171,7 @@ func (c *conversion) explain(s config.Setting) {
 	loaded, err := config.Load(cfg.Targets(), config.Layer{Source: config.FromFile, Settings: []config.Setting{s}})
 	switch {
 	case err != nil:
-		c.note("left out: %v", err)
+		c.mistake("left out: %v", err)
 	case len(loaded.Unsupported()) > 0:
 		c.note("left out, ATTENTION: %s", loaded.Unsupported()[0])
 	case len(loaded.Warnings) > 0:
@@ -216,7 +229,7 @@ func (c *conversion) check() {
 	}
 	cfg := node.Defaults(true, true)
 	if _, err := config.Load(cfg.Targets(), file); err != nil {
-		c.note("ATTENTION: no server starts with the converted file: %v", err)
+		c.mistake("ATTENTION: no server starts with the converted file: %v", err)
 	}
 }
 

@@ -19,7 +19,7 @@ const scheduledURL = "s3://simulated/scheduled"
 // The servers back up and prune during all faults. Afterwards they still make backups, and the newest one is whole.
 var _ = register(feature{
 	name: "scheduled-backup", share: 0.1,
-	settings: map[string]string{"backupURL": scheduledURL, "backupInterval": "10000", "backupKeep": "2"},
+	settings: map[string]string{"backupURL": scheduledURL, "backupInterval": "10s", "backupKeep": "2"},
 	check: func(w *world) {
 		a, since := w.archive(scheduledURL), time.Now()
 		w.do("wait for a scheduled backup", func() error {
