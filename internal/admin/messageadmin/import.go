@@ -195,11 +195,14 @@ func (im *Importer) Check(ctx context.Context, m *FileMessage) error {
 	return im.checkSize(ctx, m)
 }
 
-// checkSize returns an error if all brokers of the topic would refuse a message for its size. It returns nil if they do not show their limit
-// to this user.
+// checkSize returns an error if all brokers of the topic would refuse a message for its size, or if clients could not read it.
+// The limit of the brokers applies after compression. It is not checked if they do not show it to this user.
 func (im *Importer) checkSize(ctx context.Context, m *FileMessage) error {
 	if len(m.Body) <= compressAbove {
 		return nil
+	}
+	if len(m.Body) > message.DefaultMaxDecompressed {
+		return fmt.Errorf("the body has %d bytes, but clients unpack at most %d", len(m.Body), message.DefaultMaxDecompressed)
 	}
 	if im.limit == 0 {
 		im.limit = im.bodyLimit(ctx)

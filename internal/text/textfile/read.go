@@ -18,7 +18,7 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// MaxSize is the limit of Read and ReadAll, in bytes. It ends the reading of a device such as /dev/zero.
+// MaxSize is the limit of a file or text, in bytes. It ends the reading of a device such as /dev/zero.
 const MaxSize = 64 << 20
 
 // Mark is the byte order mark in UTF-8. Files that were joined have one at the start of each part.
@@ -36,6 +36,9 @@ func Read(name string) ([]byte, error) { return readFile(name, ReadAll) }
 // ReadKey is like Read for a key or a certificate, which may be binary. It does not check that the result is text.
 func ReadKey(name string) ([]byte, error) { return readFile(name, decodeAll) }
 
+// ReadBytes is like Read, but returns the bytes of the file as they are.
+func ReadBytes(name string) ([]byte, error) { return readFile(name, readLimited) }
+
 func readFile(name string, read func(io.Reader) ([]byte, error)) ([]byte, error) {
 	file, err := os.Open(name)
 	if err != nil {
@@ -49,13 +52,21 @@ func readFile(name string, read func(io.Reader) ([]byte, error)) ([]byte, error)
 	return text, err
 }
 
-func decodeAll(r io.Reader) ([]byte, error) {
+func readLimited(r io.Reader) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(r, MaxSize+1))
 	if err != nil {
 		return nil, err
 	}
 	if len(data) > MaxSize {
 		return nil, fmt.Errorf("the text has more than %d MiB", MaxSize>>20)
+	}
+	return data, nil
+}
+
+func decodeAll(r io.Reader) ([]byte, error) {
+	data, err := readLimited(r)
+	if err != nil {
+		return nil, err
 	}
 	return Decode(data)
 }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/observe/events"
 	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/text/textfile"
 	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
 )
 
@@ -48,11 +49,11 @@ type keyFiles struct{ current, next string }
 
 // readFiles reads the next key first. In the other order, a rename between the two reads would hide the new key.
 func readFiles(path string) (keyFiles, error) {
-	next, nextErr := os.ReadFile(path + nextSuffix)
+	next, nextErr := textfile.ReadBytes(path + nextSuffix)
 	if errors.Is(nextErr, fs.ErrNotExist) {
 		nextErr = nil
 	}
-	current, err := os.ReadFile(path)
+	current, err := textfile.ReadBytes(path)
 	if err = cmp.Or(err, nextErr); err != nil {
 		return keyFiles{}, fmt.Errorf("--cluster-key-file: %w; %s", err, advice)
 	}

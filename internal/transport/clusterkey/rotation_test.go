@@ -11,6 +11,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/goddard-mq/goddard/internal/text/textfile"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -106,5 +107,16 @@ func TestBadKeyFilesChangeNothing(t *testing.T) {
 		if err := setKeys(k, files.current, files.next); err == nil || !strings.Contains(err.Error(), want) || k.ring.Load() != before {
 			t.Errorf("%v: %v, want %q and the same keys", files, err, want)
 		}
+	}
+}
+
+func TestKeyFileHasALimit(t *testing.T) {
+	t.Parallel()
+	file := open(t, one, false).file
+	if err := os.Truncate(file, textfile.MaxSize+1); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Open(Config{File: file}); err == nil || !strings.Contains(err.Error(), "more than 64 MiB") {
+		t.Errorf("a huge key file: %v", err)
 	}
 }
