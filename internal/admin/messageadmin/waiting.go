@@ -22,9 +22,13 @@ type Waiting struct {
 	Unknown int64
 }
 
+// exactTimers is the number of timed messages up to which Waiting.Timed is exact. A higher one may include those of a deleted
+// topic with the same name.
+const exactTimers = 1000
+
 // WaitingAt returns what waits for a topic at one broker. Java brokers count no transactions, and nothing by topic.
 func WaitingAt(ctx context.Context, a *admin.Conn, b admin.Broker, topic string) (w Waiting, err error) {
-	timers, err := listTimers(ctx, a, b, &protocol.ListTimersHeader{Topic: topic, Max: 1, CountDelayed: true})
+	timers, err := listTimers(ctx, a, b, &protocol.ListTimersHeader{Topic: topic, Max: exactTimers, CountDelayed: true})
 	if errors.Is(err, ErrNoTimerList) {
 		w.Unknown, err = waitingForAnyTopic(ctx, a, b)
 		return w, err

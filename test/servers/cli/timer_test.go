@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/cli/messagecmd"
 	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/testcluster"
@@ -96,5 +97,20 @@ func TestEmptyLists(t *testing.T) {
 		if got := run(t, c, "", strings.Fields(command+" -o json")...); got.code != exitOK || got.out+got.err != "" {
 			t.Errorf("%s -o json: exit code %d, printed %q, %q", command, got.code, got.out, got.err)
 		}
+	}
+}
+
+func TestDeletionCountsNoTimersOfAnEarlierTopic(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, testcluster.Config{})
+	for _, bodies := range []string{"old older", "new newer newest"} {
+		must(t, c, "", "topic", "create", "orders")
+		must(t, c, "", strings.Fields("produce orders --delay 1h "+bodies)...)
+		got := runAt(t, c, "topic delete orders --dry-run")
+		want := change.LostTimed(int64(len(strings.Fields(bodies)))).Text.String()
+		if got.code != exitOK || !strings.Contains(got.out+got.err, want) {
+			t.Errorf("%+v, want %q", got, want)
+		}
+		must(t, c, "", "topic", "delete", "orders", "--yes")
 	}
 }

@@ -90,8 +90,13 @@ func (h *TimerHandler) List(x *remoting.Exchange) (*remoting.Command, error) {
 	for _, p := range found {
 		body.Topics[p.Topic]++
 	}
-	for topic, n := range brokermetrics.PendingTimers(h.Timers, h.Topics) {
-		body.Topics[topic] = max(body.Topics[topic], n) // the list is exact, and a count may be too low
+	// The list is exact. A count may be too low, and includes the messages of a deleted topic with the same name.
+	counts := brokermetrics.PendingTimers(h.Timers, h.Topics)
+	if isComplete := !more && req.From == 0 && req.FromOffset == 0 && req.UniqueID == ""; isComplete && req.Topic != "" {
+		delete(counts, req.Topic)
+	}
+	for topic, n := range counts {
+		body.Topics[topic] = max(body.Topics[topic], n)
 	}
 	for _, n := range body.Topics {
 		body.Total += n
