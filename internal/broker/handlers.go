@@ -52,6 +52,8 @@ func (b *Broker) resendHandler() *admin.ResendHandler {
 
 func (b *Broker) newHandlers(d *Deps) *handlers {
 	send := &clients.SendHandler{Gate: b.gate, Sender: b.sender, Connections: b.connections, Topics: b.topics}
+	topics := b.newTopicHandler()
+	resumer := b.newResumer(topics.Removals.Resends)
 	return &handlers{
 		send: send,
 		back: &clients.SendBackHandler{Sender: b.sender},
@@ -76,7 +78,7 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 			Tier:   b.tier,
 		},
 		timers:       b.timerHandler(),
-		transactions: &clients.TransactionHandler{Sender: b.sender, Transactions: b.transactions},
+		transactions: &clients.TransactionHandler{Sender: b.sender, Transactions: b.transactions, Resumer: resumer},
 		replicas:     &replicas.ReplicaHandler{Role: b.role, State: b.state},
 		heartbeat: &clients.HeartbeatHandler{
 			Config:      b.cfg,
@@ -132,7 +134,7 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 			State:      b.state,
 			Role:       b.role,
 		},
-		topics: b.newTopicHandler(),
+		topics: topics,
 		groups: b.newGroupHandler(),
 		definitions: &admin.DefinitionHandler{
 			Limits:   b.limits,

@@ -6,6 +6,7 @@
 package broker
 
 import (
+	"context"
 	"path/filepath"
 	"time"
 
@@ -14,10 +15,13 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/deferred/delay"
 	"github.com/goddard-mq/goddard/internal/broker/deferred/timer"
 	"github.com/goddard-mq/goddard/internal/broker/deferred/transaction"
+	"github.com/goddard-mq/goddard/internal/broker/handler/admin"
 	"github.com/goddard-mq/goddard/internal/broker/handler/clients"
 	"github.com/goddard-mq/goddard/internal/broker/produce"
+	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/stats"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/resume"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -90,8 +94,9 @@ func (b *Broker) createTransactions(fsys vfs.FS, path string) {
 			}
 		},
 		Producers: b.members.ProducerConns, MayCheck: b.mayCheck,
-		Confirmed:  func(p group.Peer) bool { return b.members.Confirmed(p) || !b.limits.InUse() },
-		Namespaces: func() bool { return b.isolation.InCluster() },
+		Confirmed:   func(p group.Peer) bool { return b.members.Confirmed(p) || !b.limits.InUse() },
+		Namespaces:  func() bool { return b.isolation.InCluster() },
+		TopicExists: b.topics.Existed,
 		CreateTopic: func() error {
 			c := protocol.NewTopicConfig(protocol.TopicTransCheckMax)
 			c.ReadQueueNums, c.WriteQueueNums = 1, 1
@@ -101,4 +106,21 @@ func (b *Broker) createTransactions(fsys vfs.FS, path string) {
 		Resends: func() protocol.Resends { return b.resendHandler().Of(protocol.TopicTransCheckMax) },
 		Ended:   b.metrics.TransactionEnded,
 	})
+}
+
+// newResumer returns the service that resumes given-up transactions, and lets it run at the master.
+func (b *Broker) newResumer(resends *admin.ResendHandler) *resume.Service {
+	s := resume.New(resume.Deps{
+		Logger:       b.log,
+		Store:        b.store,
+		Topics:       b.topics,
+		Transactions: b.transactions,
+		Sender:       b.sender,
+		AddResends: func(ctx context.Context, ranges []protocol.ResentRange) error {
+			_, err := resends.Extend(ctx, protocol.TopicTransCheckMax, ranges)
+			return err
+		},
+	})
+	b.state.Add(state.Component{Name: "given-up transactions", Run: s.Run})
+	return s
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -101,6 +102,7 @@ type Sender struct {
 	d        Deps
 	sentBack redelivery.Requests
 	inFlight atomic.Int64 // the number of appends that the store has not answered yet
+	resuming vsync.Mutex  // It is held during ResumeChecks, and guards resumedEnd.
 	// resumedEnd is above the physical offset of the last half message that ResumeChecks has appended.
 	resumedEnd int64
 }

@@ -11,8 +11,10 @@ import (
 )
 
 // ResumeChecks restarts the checks of the transaction whose message is at a physical offset, see transaction.Manager.Resume.
-// It blocks until the transaction is pending. Calls must not overlap.
+// It blocks until the transaction is pending. It is safe for concurrent use.
 func (h *Sender) ResumeChecks(physicalOffset int64) error {
+	h.resuming.Lock()
+	defer h.resuming.Unlock()
 	if err := h.admit(); err != nil {
 		return err
 	}
@@ -20,11 +22,8 @@ func (h *Sender) ResumeChecks(physicalOffset int64) error {
 		return protocol.Errorf(protocol.SystemBusy, "the last resumed transaction is not stored safely yet: try again")
 	}
 	var r message.Record
-	encoded, err := h.d.Store.View(h.d.Transactions.Locate(physicalOffset))
-	if err == nil {
-		_, err = message.DecodeRecord(encoded, &r, false)
-	}
-	if err != nil || !h.d.Store.IsQueued(encoded) { // the body of a message can look like a record
+	_, err := h.d.Store.ViewRecord(nil, h.d.Transactions.Locate(physicalOffset), &r)
+	if err != nil || !h.isQueued(&r) { // the body of a message can look like a record
 		return protocol.Errorf(protocol.SystemError, "%s, %d", protocol.ErrNoMessageAt, physicalOffset)
 	}
 	again, err := h.d.Transactions.Resume(&r)
@@ -49,6 +48,12 @@ func (h *Sender) ResumeChecks(physicalOffset int64) error {
 		return &protocol.Error{Code: code, Remark: remark}
 	}
 	return nil
+}
+
+// isQueued reports whether the queue of a record has it, in the log or in a segment.
+func (h *Sender) isQueued(r *message.Record) bool {
+	entries := h.d.Store.Entries(string(r.Topic), r.QueueID, r.QueueOffset, 1)
+	return len(entries) == 1 && entries[0].PhysicalOffset == r.PhysicalOffset
 }
 
 // appendResult is a store.Waiter for a caller that blocks.

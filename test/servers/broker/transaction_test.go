@@ -220,6 +220,9 @@ func TestCommitToADeletedTopic(t *testing.T) {
 	if r.end(topic) != 0 || len(r.transactionsOf("")) != 1 {
 		t.Errorf("%d messages in the new topic, %d pending transactions", r.end(topic), len(r.transactionsOf("")))
 	}
+	if list := r.transactionsOf(topic); len(list) != 0 {
+		t.Errorf("the new topic has the transactions of the old one: %+v", list)
+	}
 }
 
 func TestListedTransactions(t *testing.T) {

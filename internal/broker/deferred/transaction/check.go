@@ -26,6 +26,8 @@ type due struct {
 	checks                                 int32
 	lastCheck                              int64
 	about                                  *about
+	// unasked is true if the transaction is given up only because no producer could be asked.
+	unasked bool
 }
 
 // groupDue holds the transactions of a producer group that are due.
@@ -47,7 +49,7 @@ func (m *Manager) due(ctx context.Context, s *Settings, sweep bool) (groups []*g
 	}
 	var all []due
 	m.pending.each(func(h *half) {
-		d := due{h.queueOffset, h.physicalOffset, h.storeTime, h.checks, h.lastCheck, h.about}
+		d := due{h.queueOffset, h.physicalOffset, h.storeTime, h.checks, h.lastCheck, h.about, false}
 		if h.ending == 0 && passed(d.storeTime, s.Timeout) && (sweep || isDue(d)) {
 			all = append(all, d)
 		}
@@ -81,6 +83,8 @@ func (m *Manager) due(ctx context.Context, s *Settings, sweep bool) (groups []*g
 			d.storeTime = half.First.StoreTimestamp
 		}
 		if expired && !m.outlivesRetention(d.about) {
+			justConnected := d.checks == 0 && isDue(d)
+			d.unasked = justConnected || len(m.askable(d.about)) == 0
 			old = append(old, d)
 			continue
 		}
@@ -133,18 +137,11 @@ type round struct {
 // all checks are sent, or no member is connected.
 func (r *round) checkGroup(g *groupDue) (done bool) {
 	for len(g.list) > 0 {
-		conns := r.manager.cfg.Producers(g.name)
-		if len(conns) == 0 {
+		if len(r.manager.cfg.Producers(g.name)) == 0 {
 			return true
 		}
 		d := &g.list[0]
-		if may := r.manager.cfg.MayCheck; may != nil {
-			refused := func(c group.Peer) bool { return !may(c, d.about.topic) }
-			if slices.ContainsFunc(conns, refused) {
-				conns = slices.DeleteFunc(slices.Clone(conns), refused)
-			}
-		}
-		conns = r.manager.inNamespaceOf(d.about, conns)
+		conns := r.manager.askable(d.about)
 		if len(conns) == 0 {
 			g.list = g.list[1:]
 			continue
@@ -164,6 +161,23 @@ func (r *round) checkGroup(g *groupDue) (done bool) {
 		g.list = g.list[1:]
 	}
 	return true
+}
+
+// askable returns the producers that may get the checks of some transactions.
+func (m *Manager) askable(a *about) []group.Peer {
+	conns := m.cfg.Producers(a.group)
+	if may := m.cfg.MayCheck; may != nil {
+		refused := func(c group.Peer) bool { return !may(c, a.topic) }
+		if slices.ContainsFunc(conns, refused) {
+			conns = slices.DeleteFunc(slices.Clone(conns), refused)
+		}
+	}
+	return m.inNamespaceOf(a, conns)
+}
+
+// CanAsk reports whether a producer is connected that may get the checks of a producer group's transactions in a topic.
+func (m *Manager) CanAsk(topic, producerGroup string) bool {
+	return len(m.askable(&about{topic: topic, group: producerGroup})) > 0
 }
 
 // choose returns the first connection, starting with number first, that can get another check, or nil.

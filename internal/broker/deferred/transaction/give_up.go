@@ -129,10 +129,12 @@ func (m *Manager) giveUp(ctx context.Context, list []due) {
 			m.cfg.Logger.Error("cannot read the message of a transaction that is to be given up", "physical_offset", d.physicalOffset, "err", err)
 			m.Finish(d.queueOffset, false)
 		default:
+			unasked := d.unasked && m.topicExists(string(half.Topic), half.First.PhysicalOffset)
 			m.cfg.Logger.Warn("transaction is given up: no producer has committed it or rolled it back",
 				"topic", string(half.Topic), "producer_group", string(half.Group), "transaction", string(half.ID), "checks", d.checks,
+				"resumes_with_a_producer", unasked,
 				"remedy", "its message is in "+protocol.TopicTransCheckMax+"; see 'goddard transaction resume'")
-			e.append(d.queueOffset, []store.Message{half.undecided(d.checks, limit), op})
+			e.append(d.queueOffset, []store.Message{half.undecided(d.checks, unasked, limit), op})
 		}
 	}
 }
@@ -145,9 +147,15 @@ func (m *Manager) reportGivenUp(count int64) {
 	}
 }
 
+// propUnasked marks the copy of a transaction that was given up only because no producer could be asked.
+const propUnasked = "TRANSACTION_UNASKED"
+
 // undecided returns the copy of a half message for TRANS_CHECK_MAX_TIME_TOPIC, with limit bytes of properties at most.
-func (h *Half) undecided(checks int32, limit int) store.Message {
-	p := appendWithout(nil, h.Record.Properties, message.PropCheckTimes, message.PropCRC32, "")
+func (h *Half) undecided(checks int32, unasked bool, limit int) store.Message {
+	p := appendWithout(nil, h.Record.Properties, message.PropCheckTimes, message.PropCRC32, propUnasked)
+	if unasked {
+		p = appendIfFits(p, limit, propUnasked, "true")
+	}
 	p = appendIfFits(p, limit, message.PropCheckTimes, strconv.Itoa(int(checks)))
 	return h.copyTo(protocol.TopicTransCheckMax, 0, message.AppendInMapOrder(nil, p, nil))
 }

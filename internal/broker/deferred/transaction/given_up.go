@@ -4,7 +4,7 @@
 package transaction
 
 // A transaction that was given up has a copy of its message in TRANS_CHECK_MAX_TIME_TOPIC. It has been resumed if the
-// log has a later half message of it. That record outlives the copy, and reaches replicas, mirrors and backups with it.
+// log has a later half message of it. The copy can outlive that record, so package resume adds it to Config.Resends.
 
 import (
 	"context"
@@ -119,41 +119,62 @@ func (m *Manager) eachMessage(topic string, from int64, use func(*Half) bool) er
 	return err
 }
 
-// ListGivenUp is like List for the transactions that were given up, and neither resumed nor resent since.
-func (m *Manager) ListGivenUp(topic, group string, from int64, most int) (protocol.TransactionList, error) {
+// GivenUp describes a copy in TRANS_CHECK_MAX_TIME_TOPIC.
+type GivenUp struct {
+	protocol.PendingTransaction
+	Unasked bool // It was given up only because no producer could be asked.
+	Resumed bool // The log has a later half message of it.
+}
+
+// ReadGivenUp returns the next copies that are not in Config.Resends, from a queue offset on, and the offset at which to
+// continue. The other arguments are those of List. The page is empty only at the end of the queue.
+func (m *Manager) ReadGivenUp(topic, group string, from int64, most int) (page []GivenUp, next int64, err error) {
 	if most <= 0 || most > defaultList {
 		most = defaultList
 	}
-	list := protocol.TransactionList{GivenUp: true, Transactions: []protocol.PendingTransaction{}}
 	resends := m.resends()
+	var newest []*newestRecord
+	text := 0
+	next = from
+	err = m.eachMessage(protocol.TopicTransCheckMax, from, func(h *Half) bool {
+		t := h.listed()
+		next = t.QueueOffset + 1
+		selected := (topic == "" || topic == t.Topic) && (group == "" || group == t.Group)
+		if selected && resends.Find(0, t.QueueOffset) == nil {
+			_, unasked := message.FindProperty(h.Record.Properties, propUnasked)
+			page = append(page, GivenUp{PendingTransaction: t, Unasked: unasked})
+			newest = append(newest, h.asNewest())
+			text += len(t.ID) + len(t.Topic) + len(t.Group)
+		}
+		return len(page) < most && text <= protocol.MaxListText
+	})
+	if err == nil {
+		err = m.findNewest(protocol.TopicTransHalf, newest...)
+	}
+	if err != nil {
+		return nil, from, err
+	}
+	for i := range page {
+		page[i].Resumed = newest[i].physicalOffset != page[i].PhysicalOffset
+	}
+	return page, next, nil
+}
+
+// ListGivenUp is like List for the transactions that were given up, and neither resumed nor resent since.
+func (m *Manager) ListGivenUp(topic, group string, from int64, most int) (protocol.TransactionList, error) {
+	list := protocol.TransactionList{GivenUp: true, Transactions: []protocol.PendingTransaction{}}
 	for more := true; more && len(list.Transactions) == 0; {
-		var page []protocol.PendingTransaction
-		var newest []*newestRecord
-		text := 0
-		more = false
-		err := m.eachMessage(protocol.TopicTransCheckMax, from, func(h *Half) bool {
-			t := h.listed()
-			from = t.QueueOffset + 1
-			selected := (topic == "" || topic == t.Topic) && (group == "" || group == t.Group)
-			if selected && resends.Find(0, t.QueueOffset) == nil {
-				page = append(page, t)
-				newest = append(newest, h.asNewest())
-				text += len(t.ID) + len(t.Topic) + len(t.Group)
-			}
-			more = len(page) >= most || text > protocol.MaxListText
-			return !more
-		})
+		page, next, err := m.ReadGivenUp(topic, group, from, most)
 		if err != nil {
 			return list, err
 		}
-		if err := m.findNewest(protocol.TopicTransHalf, newest...); err != nil {
-			return list, err
-		}
-		for i, t := range page {
-			if newest[i].physicalOffset == t.PhysicalOffset {
-				list.Transactions = append(list.Transactions, t)
+		for _, t := range page {
+			if !t.Resumed {
+				list.Transactions = append(list.Transactions, t.PendingTransaction)
 			}
 		}
+		from = next
+		more = len(page) > 0
 	}
 	_, end := m.store.QueueRange(protocol.TopicTransCheckMax, 0)
 	list.Total = len(list.Transactions) + int(max(end-from, 0))

@@ -55,6 +55,8 @@ type Config struct {
 	Confirmed func(producer group.Peer) bool
 	// Namespaces reports whether the cluster keeps namespaces apart. If it is nil, the cluster does not.
 	Namespaces func() bool
+	// TopicExists reports whether a topic exists, and has existed since a physical offset. If it is nil, all topics do.
+	TopicExists func(topic string, physicalOffset int64) bool
 	// CreateTopic creates TRANS_CHECK_MAX_TIME_TOPIC if it does not exist, and waits until it is on disk.
 	CreateTopic func() error
 	// Resends returns the messages of TRANS_CHECK_MAX_TIME_TOPIC that an operator has sent again. It may be nil.
@@ -247,6 +249,7 @@ func (m *Manager) List(topic, group string, from int64, most int) (protocol.Tran
 	var found []protocol.PendingTransaction // may match
 	m.pending.each(func(h *half) {
 		switch a := h.about; {
+		case topic != "" && !m.topicExists(topic, h.physicalOffset):
 		case h.queueOffset < from, a != nil && (topic != "" && topic != a.topic || group != "" && group != a.group):
 		case len(found) >= most && (a != nil || topic == "" && group == ""):
 			list.Total++
@@ -285,6 +288,11 @@ func (m *Manager) List(topic, group string, from int64, most int) (protocol.Tran
 		}
 	}
 	return list, nil
+}
+
+// topicExists reports whether a transaction can be committed, and does not belong to a deleted topic of the same name.
+func (m *Manager) topicExists(topic string, physicalOffset int64) bool {
+	return m.cfg.TopicExists == nil || m.cfg.TopicExists(topic, physicalOffset)
 }
 
 // record is a record that was read, and memory for further ones.

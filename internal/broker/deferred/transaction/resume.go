@@ -36,9 +36,10 @@ func (m *Manager) Resume(r *message.Record) (again *store.Message, err error) {
 		}
 	} else if m.resends().Find(0, lastCopy.queueOffset) != nil {
 		return nil, protocol.Errorf(protocol.SystemError,
-			"the message of the transaction was resent, so a commit would deliver it twice")
+			"the message of the transaction was resent, or it was resumed before, so a commit could deliver it twice")
 	}
-	copied := h.copyTo(protocol.TopicTransHalf, 0, appendWithout(nil, r.Properties, message.PropCheckTimes, message.PropPreparedQueueOff, message.PropCRC32))
+	properties := appendWithout(nil, r.Properties, message.PropCheckTimes, message.PropPreparedQueueOff, message.PropCRC32)
+	copied := h.copyTo(protocol.TopicTransHalf, 0, appendWithout(nil, properties, propUnasked, "", ""))
 	copied.SysFlag = message.WithTransaction(r.SysFlag, 0)
 	return &copied, nil
 }

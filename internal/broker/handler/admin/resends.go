@@ -44,18 +44,21 @@ type resent struct {
 
 func (h *ResendHandler) key(topic string) string { return h.Broker + "/" + topic }
 
-// read returns the list of a topic, and the revision of its entry.
-func (h *ResendHandler) read(x *remoting.Exchange) (name string, r resent, revision int64, err error) {
+// topicOf returns the topic of a request.
+func (h *ResendHandler) topicOf(x *remoting.Exchange) (string, error) {
 	var req protocol.ResendsHeader
 	if err := header.Decode(x.Request.Fields, &req); err != nil {
-		return "", r, 0, err
+		return "", err
 	}
 	c := h.Topics.Get(req.Topic)
 	if c == nil || !protocol.IsDeadLetterTopic(req.Topic) && req.Topic != protocol.TopicTransCheckMax {
-		return "", r, 0, protocol.Errorf(protocol.TopicNotExist, "this broker has no dead-letter topic %.200s", req.Topic)
+		return "", noLetters(req.Topic)
 	}
-	r, revision = h.stored(c)
-	return req.Topic, r, revision, nil
+	return req.Topic, nil
+}
+
+func noLetters(name string) error {
+	return protocol.Errorf(protocol.TopicNotExist, "this broker has no dead-letter topic %.200s", name)
 }
 
 func (h *ResendHandler) stored(c *topic.Config) (r resent, revision int64) {
@@ -89,7 +92,7 @@ func (h *ResendHandler) Of(name string) protocol.Resends {
 
 // Get serves protocol.GetResends.
 func (h *ResendHandler) Get(x *remoting.Exchange) (*remoting.Command, error) {
-	name, _, _, err := h.read(x)
+	name, err := h.topicOf(x)
 	if err != nil {
 		return nil, err
 	}
@@ -98,7 +101,7 @@ func (h *ResendHandler) Get(x *remoting.Exchange) (*remoting.Command, error) {
 
 // Claim serves protocol.ClaimResend.
 func (h *ResendHandler) Claim(x *remoting.Exchange) (*remoting.Command, error) {
-	name, _, _, err := h.read(x)
+	name, err := h.topicOf(x)
 	if err != nil {
 		return nil, err
 	}
@@ -122,14 +125,28 @@ func (h *ResendHandler) Add(x *remoting.Exchange) (*remoting.Command, error) {
 	if len(added.Ranges) > protocol.MaxResentRanges {
 		return nil, protocol.Errorf(protocol.InvalidParameter, "%d ranges are too many, at most %d are accepted", len(added.Ranges), protocol.MaxResentRanges)
 	}
-	ctx, cancel := context.WithTimeout(h.Sharing.Running(), decideTimeout)
+	name, err := h.topicOf(x)
+	if err != nil {
+		return nil, err
+	}
+	all, err := h.Extend(h.Sharing.Running(), name, added.Ranges)
+	if err != nil {
+		return nil, err
+	}
+	return handler.JSON(all), nil
+}
+
+// Extend adds ranges to the list of a topic, and returns the new list. It blocks until that is stored.
+func (h *ResendHandler) Extend(ctx context.Context, name string, added []protocol.ResentRange) (protocol.Resends, error) {
+	ctx, cancel := context.WithTimeout(ctx, decideTimeout)
 	defer cancel()
 	for {
-		name, r, revision, err := h.read(x)
-		if err != nil {
-			return nil, err
+		c := h.Topics.Get(name)
+		if c == nil {
+			return protocol.Resends{}, noLetters(name)
 		}
-		for _, one := range added.Ranges {
+		r, revision := h.stored(c)
+		for _, one := range added {
 			one.End = min(one.End, h.Store.NextOffset(name, one.QueueID))
 			r.Add(one)
 		}
@@ -138,16 +155,16 @@ func (h *ResendHandler) Add(x *remoting.Exchange) (*remoting.Command, error) {
 			return one.End <= low
 		})
 		h.adding.Lock()
-		err = h.addToBlocksLocked(name, r.Limit())
+		err := h.addToBlocksLocked(name, r.Limit())
 		h.adding.Unlock()
 		if err != nil {
-			return nil, err
+			return protocol.Resends{}, err
 		}
 		switch _, err := h.Sharing.Store.Change(ctx, metadata.Put(metadata.Resends, h.key(name), r).If(revision)); {
 		case err == nil:
-			return handler.JSON(r.Resends), nil
+			return r.Resends, nil
 		case !errors.Is(err, metadata.ErrConflict):
-			return nil, protocol.Errorf(protocol.SystemError, "%v", err)
+			return protocol.Resends{}, protocol.Errorf(protocol.SystemError, "%v", err)
 		}
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/deferred/transaction"
 	"github.com/goddard-mq/goddard/internal/broker/handler"
 	"github.com/goddard-mq/goddard/internal/broker/produce"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/resume"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
-	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -20,7 +20,7 @@ import (
 type TransactionHandler struct {
 	Sender       *produce.Sender
 	Transactions *transaction.Manager
-	resuming     vsync.Mutex // held during ResumeChecks
+	Resumer      *resume.Service
 }
 
 // EndInline serves protocol.EndTransaction without blocking.
@@ -77,9 +77,7 @@ func (h *TransactionHandler) Resume(x *remoting.Exchange) (*remoting.Command, er
 	if err != nil {
 		return nil, err
 	}
-	h.resuming.Lock()
-	defer h.resuming.Unlock()
-	if err := h.Sender.ResumeChecks(offset); err != nil {
+	if err := h.Resumer.Resume(offset); err != nil {
 		return nil, routerError(err)
 	}
 	return handler.OK, nil
