@@ -125,7 +125,7 @@ func TestWayBackOfCluster(t *testing.T) {
 	for _, command := range needLastFormat {
 		first.awaitOutput(true, "", strings.Fields(command)...)
 	}
-	awaitFormat(t, dataformat.Full, c.servers...)
+	awaitFormat(t, dataformat.V10, c.servers...)
 
 	c.servers[2].kill()
 	first.awaitOutput(false, "cannot be finished yet: start", finishUpgrade...)

@@ -20,7 +20,7 @@ import (
 // These are the tags under which the stand-in for the kubelet knows the two images.
 const (
 	newTag      = "test"
-	releasedTag = "1.4.0"
+	releasedTag = "1.5.0"
 )
 
 // image is an unpacked container image.

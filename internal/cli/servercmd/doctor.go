@@ -134,6 +134,5 @@ func (f *serverFlags) diagnose(cmd *cobra.Command, role string) []doctor.Finding
 	for _, text := range s.node.AccessNotices() {
 		findings = append(findings, doctor.Finding{Check: "protection", Severity: doctor.Warning, Text: text})
 	}
-	_, err = f.env.PrivateFS().Stat(s.ownFile(accessFile)) // Each start of this version writes that file.
-	return append(findings, doctor.Diagnose(cmd.Context(), s.node, !errors.Is(err, os.ErrNotExist))...)
+	return append(findings, doctor.Diagnose(cmd.Context(), s.node)...)
 }

@@ -52,15 +52,14 @@ func (d *diagnosis) add(check string, s Severity, remedy, format string, args ..
 // Diagnose checks whether a node with this configuration can start on this machine, and what could go wrong later. If a server is
 // running with the data directory, it is asked whether it is ready. Diagnose changes nothing, except that it writes and removes a
 // file of 4 KiB in the data directory to measure the disk, and an empty file in the directory of scheduled backups.
-// served is true if this version has run on the data before. Otherwise a running server is about to be upgraded.
-func Diagnose(ctx context.Context, cfg node.Config, served bool) []Finding {
+func Diagnose(ctx context.Context, cfg node.Config) []Finding {
 	d := &diagnosis{cfg: &cfg}
 	running := d.checkReady(ctx)
 	if !running {
 		d.checkPorts(ctx)
 		d.checkDataDirectory(ctx)
 	}
-	if running && !served {
+	if running {
 		d.checkUpgrade(ctx)
 	}
 	d.checkTLS()

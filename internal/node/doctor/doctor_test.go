@@ -23,7 +23,7 @@ import (
 func diagnosed(t *testing.T, cfg node.Config) map[string]Finding {
 	t.Helper()
 	all := map[string]Finding{}
-	for _, f := range Diagnose(t.Context(), cfg, true) {
+	for _, f := range Diagnose(t.Context(), cfg) {
 		all[f.Check] = f
 		if f.Severity != OK && f.Remedy == "" && f.Check != "address for clients" {
 			t.Errorf("%s: no remedy for %q", f.Check, f.Text)

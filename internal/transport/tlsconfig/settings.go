@@ -144,22 +144,6 @@ func (s *Settings) policy() (policy, error) {
 	return p, errors.Join(faults...)
 }
 
-// Implied returns the protections that are on although only other settings ask for them, as KEY=VALUE.
-func (s *Settings) Implied() []string {
-	p, _ := s.policy() // Open reports the faults.
-	var list []string
-	if p.mode == Enforcing && word(s.Mode) == "" {
-		list = append(list, "tls.server.mode=enforcing")
-	}
-	if p.authClient && word(s.AuthClient) == "" {
-		list = append(list, "tls.server.authClient=true")
-	}
-	if p.authServer && word(s.AuthServer) == "" {
-		list = append(list, "tls.client.authServer=true")
-	}
-	return list
-}
-
 // word returns a value without a comment behind it.
 func word(value string) string {
 	value, _, _ = strings.Cut(value, "#")

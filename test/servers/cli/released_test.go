@@ -17,7 +17,7 @@ import (
 func TestClusterDescribeShowsTheFormats(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
-	if got := must(t, c, "", "cluster", "describe", "-o", "json"); !strings.Contains(got, `"dataFormat":10,"storedDataFormat":2,"lowestDataFormat":10`) {
+	if got := must(t, c, "", "cluster", "describe", "-o", "json"); !strings.Contains(got, `"dataFormat":11,"storedDataFormat":2,"lowestDataFormat":11`) {
 		t.Errorf("cluster describe: %s", got)
 	}
 }
