@@ -166,7 +166,7 @@ function showPlan(form, plan, fields) {
   shownPlans.set(form, { plan, fields: String(fields) });
   const items = linesOf(plan).map(({ kind, text }) => Object.assign(document.createElement("li"), { className: kind, textContent: text }));
   form.querySelector(".plan").replaceChildren(...items);
-  const harms = plan?.lost?.length || plan?.warnings?.some(warning => warning.kind === "refused");
+  const harms = plan?.lost?.length || plan?.warnings?.some(warning => ["refused", "outage"].includes(warning.kind));
   for (const field of all("[data-confirm]", form)) {
     field.disabled = field.matches("[data-if-harm]") && !harms;
     if (!same) field.value = "";
