@@ -164,7 +164,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.node_id }} refuses sends to topic {{ $labels.topic }}"
-          description: "Its unread messages fill the disk. See goddard topic describe {{ $labels.topic }}."
+          description: "The messages that it must keep fill the disk. See goddard topic describe {{ $labels.topic }}."
           runbook_url: https://github.com/goddard-mq/goddard/blob/main/docs/operate/alerts.md#storage
 
       - alert: GoddardTierUploadLate

@@ -373,7 +373,7 @@ tests:
           - exp_labels: {severity: critical, cluster: c, node_id: a, topic: orders}
             exp_annotations:
               summary: "a refuses sends to topic orders"
-              description: "Its unread messages fill the disk. See goddard topic describe orders."
+              description: "The messages that it must keep fill the disk. See goddard topic describe orders."
               runbook_url: https://github.com/goddard-mq/goddard/blob/main/docs/operate/alerts.md#storage
 
   - name: a lane that keeps messages

@@ -188,8 +188,7 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 			Started:  cmp.Or(d.started, time.Now()),
 			Version:  d.Version,
 
-			Refused:      b.holds.Refused,
-			IsNewMaster:  b.holds.IsNewMaster,
+			Holds:        b.holds,
 			Limits:       b.losses.keeper,
 			Lost:         b.lost,
 			Provenance:   b.provenance,

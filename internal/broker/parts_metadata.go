@@ -30,6 +30,7 @@ import (
 func (b *Broker) inheritSettings(ctx context.Context, d *Deps) error {
 	cfg := b.cfg.Load()
 	deps := datasettings.Deps[Config]{
+		Format: b.format,
 		Logger: b.log, FS: d.FS, Root: cfg.Store.Root, Config: b.cfg, Defaults: new(DefaultConfig()),
 		Chosen: slices.Concat(d.Pinned, d.InFile), Reopened: d.reopened != nil, Decides: cfg.Identity.Role != brokerconfig.Slave,
 		Unset: b.unsetAtStart,

@@ -45,18 +45,23 @@ func (b *Broker) openLedger(_ context.Context, d *Deps) error {
 		Root:    b.cfg.Load().Store.Root,
 		Clock:   d.Clock,
 		Readers: b.readers,
+		Learnt:  b.learnt,
 		Resends: func(topic string) protocol.Resends { return b.resendHandler().Of(topic) },
 	})
 	b.state.Add(state.Component{
 		Name: "lost messages",
 		Expired: func(removals []store.Removal, why store.Cause) {
-			// Where messages move, package retain knows which of them were wanted, and records these itself.
+			// Where messages move, package retain has recorded those that it has given up. Other unread ones have expired.
 			cfg := &b.cfg.Load().Store.Retention
-			if cause, early := lost.Cause(why); early && b.state.Leads() && !b.tier.Segments.MayMove(cfg.HoldUnread) {
+			switch cause, early := lost.Cause(why); {
+			case !b.state.Leads():
+			case early && !b.tier.Segments.MayMove(cfg.HoldUnread):
 				b.lost.RemovedFromLog(cause, removals, cfg)
+			case early && cfg.HoldUnread, why == store.CauseAge, why == store.CauseTopicAge:
+				b.lost.Expired(removals)
 			}
 		},
-		Cleaned: b.lost.Save,
+		Cleaned: b.lost.Cleaned,
 		Unreadable: func(r store.Removal) {
 			if b.state.Leads() {
 				b.lost.Unreadable(r)
@@ -135,6 +140,7 @@ func (b *Broker) createHolds(context.Context, *Deps) error {
 		Topics:          b.topics,
 		Groups:          b.groups,
 		Readers:         b.readers,
+		Learnt:          b.learnt,
 		FileBytes:       b.cfg.Load().Store.LogFileBytes,
 		Config:          func() *store.RetentionConfig { return &b.cfg.Load().Store.Retention },
 		RetentionChosen: b.timeChosen,

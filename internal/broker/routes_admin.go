@@ -339,6 +339,13 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 			Pool:   b.pools.Backup,
 		},
 		{
+			Code:   protocol.AskForRoom,
+			Name:   "ask for room",
+			Access: router.Internal.On(router.Cluster),
+			Handle: replicas.SegmentsHandler{Segments: b.tier.Segments}.MakeRoom,
+			Pool:   b.pools.Backup,
+		},
+		{
 			Code:   protocol.GetTopicSize,
 			Name:   "topic size",
 			Access: router.Get.On(router.Topic),

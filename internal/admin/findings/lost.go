@@ -94,6 +94,8 @@ func (j *judgement) lossText(l protocol.Lost) string {
 	switch {
 	case l.Topic == "":
 		text = j.Say("Lost messages of other or unknown topics: %d.", l.Messages)
+	case l.Topic == protocol.TopicTransCheckMax:
+		text = j.Say("Lost messages of transactions that were given up: %d.", l.Messages)
 	case protocol.IsDeadLetterTopic(l.Topic):
 		text = j.Say("Lost dead letters that were not resent: %d.", l.Messages)
 	case l.Group != "":
@@ -108,6 +110,8 @@ func (j *judgement) lossText(l protocol.Lost) string {
 		return text + " " + j.Say("The disk was too full to keep them.")
 	case protocol.LostBySize:
 		return text + " " + j.Say("They did not fit into fileReservedBytes.")
+	case protocol.LostByExpiry:
+		return text + " " + j.Say("They have expired: let the group catch up, or raise the retention time.")
 	case protocol.LostByElection:
 		return text + " " + j.Say("A broker that lacked them has become the master.")
 	}

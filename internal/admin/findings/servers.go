@@ -211,8 +211,12 @@ func (j *judgement) sends(n *clusteradmin.NodeInfo, title string) {
 			j.Say("Broker %s refused messages %s ago: %d since its start.", title, j.Since(last), int64(n.Number("putMessageFailedTimes"))))
 	}
 	for topic := range strings.FieldsSeq(n.Table[protocol.RefusedTopicsKey]) {
-		j.add(TopicRefused, Error, OfTopic, topic, "topic describe "+admin.ShellWord(topic),
-			j.Say("%s refuses sends to topic %s, because unread messages fill the disk: %s", n.Name, topic, protocol.HoldRemedy(topic)))
+		text := j.Say("%s refuses sends to topic %s, because unread messages fill the disk: %s", n.Name, topic, protocol.HoldRemedy(topic))
+		if slices.Contains(strings.Fields(n.Table[protocol.RefusedEndlessKey]), topic) {
+			text = j.Say("%s refuses sends to topic %s, because the disk is full and its messages never expire: %s",
+				n.Name, topic, protocol.EndlessRemedy(topic))
+		}
+		j.add(TopicRefused, Error, OfTopic, topic, "topic describe "+admin.ShellWord(topic), text)
 	}
 	j.mixedNamespaces(n)
 	if count := int64(n.Number(protocol.UnaskedKey)); count > 0 {

@@ -108,16 +108,20 @@ func ParseRetention(text string) (hours int64, err error) {
 }
 
 // SetRetention adds a result of ParseRetention to the changes of a topic's attributes. old has the attributes before
-// the changes. SetRetention reports whether the attribute gets another value.
+// the changes. SetRetention reports whether the attribute gets another value, or an assumed one becomes a choice.
 func SetRetention(changes, old map[string]string, hours int64) (differs bool) {
 	before, had := old[attr.ReserveTime]
+	_, marked := old[attr.ReserveAssumed]
+	if marked {
+		changes["-"+attr.ReserveAssumed] = ""
+	}
 	if hours > 0 {
 		value := strconv.FormatInt(hours, 10)
 		changes["+"+attr.ReserveTime] = value
-		return value != before
+		return value != before || marked
 	}
 	if had { // brokers refuse to remove an attribute that the topic lacks
 		changes["-"+attr.ReserveTime] = ""
 	}
-	return had
+	return had || marked
 }

@@ -102,7 +102,7 @@ func DefaultConfig() Config {
 func holdingStore() store.Config {
 	c := store.DefaultConfig()
 	c.Retention.HoldUnread = true
-	c.Retention.UnreadReserved = 14 * 24 * time.Hour
+	c.Retention.UnreadReserved = protocol.NoDeadline * time.Hour
 	return c
 }
 

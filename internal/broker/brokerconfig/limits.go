@@ -24,7 +24,7 @@ func (c *Config) Limits(timeChosen bool) lossguard.Limits {
 		Bytes:       cmp.Or(retention.ReservedBytes, lossguard.AnySize),
 		DiskPercent: lossguard.AnyUsage,
 		Checks:      c.Transactions.allChecks(),
-		Disk:        retain.DiskRules{HoldUnread: retention.HoldUnread, CleanForcibly: retention.CleanForcibly, RefusePercent: refuse},
+		Disk:        retain.RulesOf(retention),
 		Members:     c.Groups.MemberExpiry,
 		Broadcast:   min(c.Offsets.BroadcastExpiry, c.Offsets.BroadcastMaxExpiry),
 		FileBytes:   c.Store.LogFileBytes,

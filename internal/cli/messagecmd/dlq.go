@@ -24,7 +24,7 @@ func NewDLQ() *cobra.Command {
 		Long: "A dead letter is a message that a consumer group failed to consume too many times. The broker stores\n" +
 			"it in the topic %DLQ%GROUP. These commands never delete a dead letter. Retention deletes it, by\n" +
 			"default after 72 hours (fileReservedTime). A dead letter that was not resent\n" +
-			"stays for up to 14 days while the disk has space (unreadReservedTime).",
+			"stays while the disk has space, unless you have set a retention time.",
 	}
 	cmd.AddCommand(newDLQList(), newDLQReasons(), newDLQShow(), newDLQResend())
 	return cmd

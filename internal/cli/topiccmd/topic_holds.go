@@ -37,8 +37,11 @@ func (d *topicDescription) printHolds(out io.Writer) error {
 	found := false
 	for _, b := range d.Brokers {
 		if b.Refused {
-			_, err := render.Fprintf(out, "\n%s refuses sends to this topic, because its unread messages fill the disk: %s\n",
-				b.Broker, protocol.HoldRemedy(d.Topic))
+			cause, remedy := "its unread messages fill the disk", protocol.HoldRemedy(d.Topic)
+			if b.neverExpires() {
+				cause, remedy = "the disk is full and its messages never expire", protocol.EndlessRemedy(d.Topic)
+			}
+			_, err := render.Fprintf(out, "\n%s refuses sends to this topic, because %s: %s\n", b.Broker, cause, remedy)
 			if err != nil {
 				return err
 			}

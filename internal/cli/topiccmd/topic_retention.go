@@ -75,6 +75,11 @@ func retentionLines(brokers []topicAtBroker) string {
 	return each.String()
 }
 
+// neverExpires reports whether the topic's own retention time stands for "for ever".
+func (b *topicAtBroker) neverExpires() bool {
+	return b.Retention.Source == topicadmin.RetentionOfTopic && *b.Retention.Hours >= protocol.NoDeadline
+}
+
 func (b *topicAtBroker) retentionText() (text string) {
 	r := b.Retention
 	switch {
@@ -82,6 +87,10 @@ func (b *topicAtBroker) retentionText() (text string) {
 		return "unknown"
 	case r.Source == topicadmin.RetentionOfTier:
 		return "for ever, because the topic is tiered and has no reserve.time"
+	case b.neverExpires():
+		text = "for ever, from the topic's reserve.time"
+	case r.Source == topicadmin.RetentionOfTopic && attr.IsAssumed(b.Attributes):
+		text = r.Time() + ", which is Kafka's default"
 	case r.Source == topicadmin.RetentionOfTopic:
 		text = r.Time() + ", from the topic's reserve.time"
 	case r.Hours != nil:
@@ -89,7 +98,9 @@ func (b *topicAtBroker) retentionText() (text string) {
 	default:
 		text = "the broker's fileReservedTime, which could not be read (that needs Get on the cluster)"
 	}
-	if b.UnreadHours > 0 {
+	if b.UnreadHours >= protocol.NoDeadline {
+		text += "; unread messages stay while the disk has room"
+	} else if b.UnreadHours > 0 {
 		text += "; up to " + textvalue.FormatHours(b.UnreadHours) + " for unread messages"
 	}
 	if r.MaxBytes > 0 {

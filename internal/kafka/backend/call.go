@@ -39,6 +39,9 @@ type Endpoint struct {
 // HasSequences reports whether all masters store a sequenced batch only once. Those of the previous release do not.
 func (e *Endpoint) HasSequences() bool { return e.Format() >= dataformat.V10 }
 
+// MayAssumeRetention reports whether all masters know the attribute reserve.assumed.
+func (e *Endpoint) MayAssumeRetention() bool { return e.Format() >= dataformat.V11 }
+
 // Login is what a client has presented to prove who it is. It is checked again for each request, so a key that is
 // removed stops working at once.
 type Login struct {

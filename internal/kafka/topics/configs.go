@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -18,6 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/kafka/backend"
 	"github.com/goddard-mq/goddard/internal/parallel"
+	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -109,7 +111,7 @@ func AlterConfigs(ctx context.Context, call *backend.Call, req *kmsg.Incremental
 				if err != nil {
 					return err
 				}
-				return alter(ctx, call.Cluster.Admin, stored, r.Configs, shortestHours(all), req.ValidateOnly)
+				return alter(ctx, call, stored, r.Configs, shortestHours(all), req.ValidateOnly)
 			})
 		}
 		resp.Resources = append(resp.Resources, result)
@@ -140,17 +142,23 @@ func ReplaceConfigs(ctx context.Context, call *backend.Call, req *kmsg.AlterConf
 }
 
 // alter changes the settings of a topic at the broker groups where they differ. brokerHours is the result of shortestHours.
-func alter(ctx context.Context, a *admin.Conn, topic string, edits []edit, brokerHours int64, validateOnly bool) error {
+func alter(ctx context.Context, call *backend.Call, topic string, edits []edit, brokerHours int64, validateOnly bool) error {
 	editing := &change.EditTopic{Topic: topic, Edit: func(cfg *protocol.TopicConfig) (*protocol.TopicConfig, error) {
 		old := cfg.Attributes
-		hours, err := alteredHours(old, edits, brokerHours)
-		cfg.Attributes = map[string]string{}
-		if err != nil || hours == ownHours(old) || !topicadmin.SetRetention(cfg.Attributes, old, hours) {
+		hours, assumed, err := alteredHours(old, edits, brokerHours)
+		assumed = assumed && hours > 0 && call.MayAssumeRetention()
+		if err != nil || (hours == ownHours(old) && assumed == attr.IsAssumed(old)) {
 			return nil, err
+		}
+		cfg.Attributes = map[string]string{}
+		topicadmin.SetRetention(cfg.Attributes, old, hours)
+		if assumed {
+			delete(cfg.Attributes, "-"+attr.ReserveAssumed)
+			cfg.Attributes["+"+attr.ReserveAssumed] = strconv.FormatInt(hours, 10)
 		}
 		return cfg, nil
 	}}
-	plan, err := change.Make(ctx, a, admin.Target{}.Around(topic), editing, change.Unasked)
+	plan, err := change.Make(ctx, call.Cluster.Admin, admin.Target{}.Around(topic), editing, change.Unasked)
 	if err != nil {
 		return err
 	}
@@ -169,32 +177,35 @@ func ownHours(attributes map[string]string) int64 {
 	return 0
 }
 
-// alteredHours returns the value of reserve.time after some edits, or 0 for none.
-func alteredHours(attributes map[string]string, edits []edit, brokerHours int64) (int64, error) {
+// alteredHours returns the value of reserve.time after some edits, or 0 for none. assumed is true if no client has chosen it.
+func alteredHours(attributes map[string]string, edits []edit, brokerHours int64) (hours int64, assumed bool, err error) {
 	// A compacted topic shows its one time under two names, so both must be lowered to shorten it.
 	compacted, hours := protocol.IsCompacted(attributes), ownHours(attributes)
 	s := settings{compacted: compacted, retention: hours, tombstones: hours, lag: hours}
+	if attr.IsAssumed(attributes) {
+		s.retention = 0
+	}
 	for _, e := range edits {
 		if e.Op == kmsg.IncrementalAlterConfigOpDelete {
 			e.Value = nil
 		} else if e.Op != kmsg.IncrementalAlterConfigOpSet {
-			return 0, backend.Refuse(kerr.InvalidConfig, "%.100s can only be set or deleted", e.Name)
+			return 0, false, backend.Refuse(kerr.InvalidConfig, "%.100s can only be set or deleted", e.Name)
 		}
 		if err := s.set(e.Name, e.Value); err != nil {
-			return 0, err
+			return 0, false, err
 		}
 	}
 	if compacted && !s.compacted {
-		return 0, backend.Refuse(kerr.InvalidConfig, "%s cannot change from compact: create a new topic, and copy the records", cleanupPolicy)
+		return 0, false, backend.Refuse(kerr.InvalidConfig, "%s cannot change from compact: create a new topic, and copy the records", cleanupPolicy)
 	}
 	if s.compacted && !compacted { // The topic cannot become compacted. It keeps all values, and so the last one of each key.
-		return protocol.EndlessRetention, nil
+		return protocol.EndlessRetention, false, nil
 	}
 	if !s.endless && !slices.ContainsFunc(edits, func(e edit) bool { return slices.Contains(timeSettings, e.Name) }) {
-		return hours, nil
+		return hours, attr.IsAssumed(attributes), nil
 	}
 	if topicadmin.RetentionOf(attributes, "").Source == topicadmin.RetentionOfTier {
 		brokerHours = protocol.EndlessRetention
 	}
-	return s.reserveHours(brokerHours), nil
+	return s.reserveHours(brokerHours), s.assumed(), nil
 }

@@ -123,7 +123,7 @@ func (c *creation) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	c.attributes = c.settings.attributes(shortestHours(c.masters))
+	c.attributes = c.settings.attributes(shortestHours(c.masters), c.call.MayAssumeRetention())
 	c.attributes[protocol.AttrQueueNumbers] = numbers.String()
 	if !c.call.HasSequences() { // A master of the previous release needs a window to drop the repeats of idempotent producers.
 		c.attributes[protocol.AttrDedupWindow] = "5m"

@@ -119,6 +119,9 @@ func (s settings) reserveHours(brokerHours int64) int64 {
 	return usual
 }
 
+// assumed reports whether the retention time of a topic follows only from Kafka's default.
+func (s settings) assumed() bool { return !s.compacted && !s.endless && s.retention == 0 }
+
 // shortestHours returns the shortest time for which one of the masters keeps a topic that has no time of its own.
 func shortestHours(masters []master) int64 {
 	shortest := int64(protocol.EndlessRetention)
@@ -128,14 +131,17 @@ func shortestHours(masters []master) int64 {
 	return shortest
 }
 
-// attributes returns the attributes of a new topic.
-func (s settings) attributes(brokerHours int64) map[string]string {
+// attributes returns the attributes of a new topic. mayAssume is true if all masters know attr.ReserveAssumed.
+func (s settings) attributes(brokerHours int64, mayAssume bool) map[string]string {
 	attributes := map[string]string{}
 	if s.compacted {
 		attributes["cleanup.policy"] = "COMPACTION"
 	}
 	if hours := s.reserveHours(brokerHours); hours > 0 {
 		attributes[attr.ReserveTime] = strconv.FormatInt(hours, 10)
+		if mayAssume && s.assumed() {
+			attributes[attr.ReserveAssumed] = attributes[attr.ReserveTime]
+		}
 	}
 	return attributes
 }
@@ -160,7 +166,7 @@ func topicSettings(attributes map[string]string, m master) []setting {
 	const own, usual = kmsg.ConfigSourceDynamicTopicConfig, kmsg.ConfigSourceDefaultConfig
 	r := topicadmin.RetentionOf(attributes, m.settings["fileReservedTime"])
 	kept := setting{retention, millis(r), kmsg.ConfigTypeLong, own}
-	if r.Source == topicadmin.RetentionOfBroker {
+	if r.Source == topicadmin.RetentionOfBroker || attr.IsAssumed(attributes) {
 		kept.source = usual
 	}
 	list := []setting{{cleanupPolicy, "delete", kmsg.ConfigTypeList, usual}, kept}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -48,7 +49,7 @@ func TestSettingsKeepMessagesLongEnough(t *testing.T) {
 		s, err := parse(text)
 		wanted := map[string]string{"cleanup.policy": want.policy, "reserve.time": want.hours}
 		maps.DeleteFunc(wanted, func(_, value string) bool { return value == "" })
-		if got := s.attributes(72); err != nil || !maps.Equal(got, wanted) {
+		if got := s.attributes(72, false); err != nil || !maps.Equal(got, wanted) {
 			t.Errorf("%s: %v, %v; want %v", text, got, err, wanted)
 		}
 	}
@@ -72,8 +73,32 @@ func TestAlteredTimes(t *testing.T) {
 		"tombstones at a short broker": {compacted, []edit{deleted(tombstoneRetention)}, 2, 24},
 		"tombstones at a usual broker": {compacted, []edit{deleted(tombstoneRetention)}, 72, 0},
 	} {
-		if got, err := alteredHours(c.attributes, c.edits, c.brokerHours); err != nil || got != c.want {
+		if got, _, err := alteredHours(c.attributes, c.edits, c.brokerHours); err != nil || got != c.want {
 			t.Errorf("%s: got %d hours and %v, want %d", name, got, err, c.want)
+		}
+	}
+}
+
+func TestOnlyKafkasDefaultIsAssumed(t *testing.T) {
+	t.Parallel()
+	created := settings{}.attributes(72, true)
+	chosen := settings{retention: defaultRetentionHours}.attributes(72, true)
+	if !attr.IsAssumed(created) || attr.IsAssumed(chosen) {
+		t.Fatalf("a new topic has %v, and with the same time as a setting %v", created, chosen)
+	}
+	for name, c := range map[string]struct {
+		attributes map[string]string
+		edit       edit
+		want       bool
+	}{
+		"another setting":     {created, edit{Name: "segment.ms", Value: new("1")}, true},
+		"another time":        {created, edit{Name: tombstoneRetention, Value: new("1")}, true},
+		"the same time":       {created, edit{Name: retention, Value: new("604800000")}, false},
+		"back to the default": {chosen, edit{Name: retention, Op: kmsg.IncrementalAlterConfigOpDelete}, true},
+	} {
+		hours, assumed, err := alteredHours(c.attributes, []edit{c.edit}, 72)
+		if err != nil || hours != defaultRetentionHours || assumed != c.want {
+			t.Errorf("%s: got %d hours, assumed %t, error %v", name, hours, assumed, err)
 		}
 	}
 }

@@ -15,6 +15,9 @@ type Hold interface {
 	Needs(end int64, expired func(topic string) bool) error
 	// Wants reports whether an expired file has messages that should stay for Config.UnreadReserved.
 	Wants(end int64) bool
+	// Outlasts reports whether unread messages outlast the own retention time of a topic. They then expire like those of
+	// other topics, and are not hidden. It is called in each round, and does not block.
+	Outlasts(topic string) bool
 }
 
 // keptAfterExpiry reports whether the first log file, which has expired and ends at fileEnd, stays for its unread

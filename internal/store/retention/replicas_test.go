@@ -16,6 +16,8 @@ type unreadFrom int64
 
 func (u unreadFrom) Wants(end int64) bool { return end > int64(u) }
 
+func (unreadFrom) Outlasts(string) bool { return false }
+
 func (u unreadFrom) Needs(end int64, _ func(string) bool) error {
 	if u.Wants(end) {
 		return errFailed

@@ -17,7 +17,7 @@ func (r *round) hideExpired() {
 	moved := make(map[string]int64)
 	for topic, reserved := range r.topicTimes {
 		start, ok := c.queues.TopicStart(topic)
-		if !ok {
+		if !ok || (c.o.Hold != nil && c.o.Hold.Outlasts(topic)) {
 			continue
 		}
 		offset, err := r.expiredEnd(reserved)

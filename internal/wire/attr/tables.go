@@ -27,6 +27,7 @@ var Topic = Table{
 	LiteExpiration: {Default: "-1", Check: timeIn(time.Minute), unit: time.Minute, needs: "message.type=LITE"},
 
 	ReadQueuesTarget:         {Own: true, Check: number(0, protocol.MaxQueues)},
+	ReserveAssumed:           {Own: true, Check: number(1, protocol.NoDeadline-1)},
 	"trace":                  {Own: true, Default: "false", Check: boolean},
 	LocalTime:                {Own: true, Default: "-1", Check: checkLocalTime, named: true, unit: time.Hour},
 	protocol.AttrDedupWindow: {Own: true, Check: func(text string) error { _, err := protocol.ParseDedupWindow(text); return err }},

@@ -19,6 +19,15 @@ const (
 	LocalTime   = "tiered.local.time" // on the broker's disk; with -1, the topic is not tiered
 )
 
+// ReserveAssumed has the same value as ReserveTime while nobody has chosen that time, as for Kafka's default.
+const ReserveAssumed = "reserve.assumed"
+
+// IsAssumed reports whether a topic has a retention time that nobody has chosen.
+func IsAssumed(attributes map[string]string) bool {
+	hours, found := attributes[ReserveAssumed]
+	return found && hours == attributes[ReserveTime]
+}
+
 // LiteExpiration is the number of minutes without a new message after which a lite topic is deleted.
 const LiteExpiration = "lite.topic.expiration"
 

@@ -231,6 +231,7 @@ var requestNames = map[int32]string{
 	BackupNameServer:                     "BACKUP_NAMESRV",
 	ReadCompacted:                        "READ_COMPACTED",
 	ReadSegments:                         "READ_SEGMENTS",
+	AskForRoom:                           "ASK_FOR_ROOM",
 	ReadBackup:                           "READ_BACKUP",
 	ListUsers:                            "LIST_USERS",
 	ChangeUser:                           "CHANGE_USER",

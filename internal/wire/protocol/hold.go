@@ -41,14 +41,17 @@ func (c *SubscriptionGroupConfig) HoldsLog(topic string) bool {
 	return c.Attributes[AttrHoldLog] != "false"
 }
 
+// NoDeadline is the number of hours from which a time for keeping messages stands for "for ever". It is about 100 years.
+const NoDeadline = 100 * 365 * 24
+
 // LogHolds lists the groups that keep the messages of a topic in the log of a master.
 type LogHolds struct {
 	// Holds is sorted by LogBytes, the largest first.
 	Holds []LogHold `json:"holds"`
 	// UnreadHours is the age up to which unread messages of the topic stay while the disk has space. It is 0 if they
-	// expire like the others.
+	// expire like the others, and at least NoDeadline if their age does not matter.
 	UnreadHours int64 `json:"unreadHours,omitempty"`
-	// Refused is true while the broker refuses sends to this topic, because its unread messages fill the disk.
+	// Refused is true while the broker refuses sends to this topic, because the messages that it must keep fill the disk.
 	Refused bool `json:"refused,omitempty"`
 }
 

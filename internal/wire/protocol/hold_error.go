@@ -19,6 +19,8 @@ type HoldError struct {
 	Bytes int64
 	// OtherBytes is the size of the unread messages of the other refused topics.
 	OtherBytes int64
+	// Endless is the name of a topic that never expires, if its messages cause the refusal instead of unread ones.
+	Endless string
 	// Holds has the holds that cause the refusal, the largest first.
 	Holds []LogHold
 	// Private is true if access control is on. Error then names no hold, because it does not know who reads its text.
@@ -37,7 +39,9 @@ func (e *HoldError) Error() string { return e.text(func(*LogHold) bool { return 
 
 // LogValue implements slog.LogValuer. The server's log names all holds.
 func (e *HoldError) LogValue() slog.Value {
-	return slog.StringValue(e.text(func(*LogHold) bool { return true }))
+	open := *e
+	open.Private = false
+	return slog.StringValue(open.text(func(*LogHold) bool { return true }))
 }
 
 // NameHolds returns a text that contains that of err. If err wraps a HoldError, the result names the visible holds.
@@ -70,6 +74,12 @@ func (e *HoldError) text(visible func(*LogHold) bool) string {
 		who += " and others"
 	}
 	switch {
+	case e.Endless != "" && e.Topic != "":
+		return fmt.Sprintf("%s: topic %s has %d MiB that never expire: %s", ErrTopicFull, e.Topic, e.Bytes>>20, EndlessRemedy(e.Topic))
+	case e.Endless != "" && e.Private:
+		return "they have messages of a topic that never expires, which the server's log names" + wholeLogRemedy
+	case e.Endless != "":
+		return fmt.Sprintf("topic %s never expires: %s", e.Endless, EndlessRemedy(e.Endless)+wholeLogRemedy)
 	case e.Topic != "" && e.OtherBytes > e.Bytes:
 		return fmt.Sprintf("%s: topic %s has %d MiB that %s must still read, and other topics have %d MiB, which an administrator "+
 			"sees with 'goddard group check': %s", ErrTopicFull, e.Topic, e.Bytes>>20, who, e.OtherBytes>>20, HoldRemedy(e.Topic))
@@ -95,10 +105,21 @@ func withName(names []string, name string) []string {
 func HoldRemedy(topics ...string) string {
 	command := "goddard offset release"
 	for _, topic := range topics {
-		if strings.Contains(topic, "|") { // This is the only character of a name that a shell treats specially.
-			topic = `"` + topic + `"`
-		}
-		command += " " + topic
+		command += " " + topicWord(topic)
 	}
 	return "let the groups consume them, add disk space, or give them up with '" + command + "'"
+}
+
+// EndlessRemedy returns the ways to make room for a topic that never expires.
+func EndlessRemedy(topic string) string {
+	return fmt.Sprintf("add disk space, remove old messages with 'goddard topic purge %s --before AGE', "+
+		"or let them expire with 'goddard topic update %[1]s --retention TIME'", topicWord(topic))
+}
+
+// topicWord returns the name of a topic as a word of a command.
+func topicWord(topic string) string {
+	if strings.Contains(topic, "|") { // This is the only character of a name that a shell treats specially.
+		return `"` + topic + `"`
+	}
+	return topic
 }

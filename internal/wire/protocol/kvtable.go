@@ -100,3 +100,6 @@ const SendRefusalKey = "sendRefusal"
 // RefusedTopicsKey names, in the extended state of a master, the topics to which it refuses sends because their unread
 // messages fill the disk. Spaces separate the names. It is absent if there are none.
 const RefusedTopicsKey = "refusedTopics"
+
+// RefusedEndlessKey names those topics of RefusedTopicsKey that are refused because their messages never expire.
+const RefusedEndlessKey = "refusedEndlessTopics"

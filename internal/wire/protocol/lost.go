@@ -20,6 +20,7 @@ const (
 	LostByDamage   LostBy = "damage"   // A file was damaged or deleted, and no other broker had the messages.
 	LostByDisk     LostBy = "disk"     // The disk was too full.
 	LostBySize     LostBy = "size"     // The store was larger than fileReservedBytes.
+	LostByExpiry   LostBy = "expiry"   // The messages expired before their group had read them.
 	LostByElection LostBy = "election" // A broker became the master although its log was too short.
 )
 

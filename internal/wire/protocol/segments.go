@@ -24,3 +24,12 @@ type ReadSegmentsResponse struct {
 	// Lacks is true if this broker has no message below Next, although another one may have them.
 	Lacks bool `header:"lacks"`
 }
+
+// AskForRoom is the request with which a replica or a mirror asks its master to give up the expired messages that
+// nobody seems to want. Only Goddard has it.
+const AskForRoom int32 = 901411
+
+// AskForRoomHeader is the header of ASK_FOR_ROOM (901411).
+type AskForRoomHeader struct {
+	Bytes int64 `header:"bytes,required"` // is how much room the sender lacks
+}

@@ -209,10 +209,12 @@ func TestAbandonedGroupStopsNoProducer(t *testing.T) {
 		join := f.keepsJoining(group, protocol.Clustering, topic, "*")
 		join()
 		time.Sleep(5 * time.Second)
-		first, _ := f.Probe().Store.QueueRange(topic, 0)
+		_, returned := f.Probe().Store.QueueRange(topic, 0)
+		f.accepts(topic, diskFull/2, "", join)
+		f.hasLost(group, protocol.LostByDisk)
 		f.refuses(topic, group, "", join)
-		if now, _ := f.Probe().Store.QueueRange(topic, 0); now != first {
-			f.Errorf("the group has lost the offsets %d to %d after its return", first, now)
+		if first, _ := f.Probe().Store.QueueRange(topic, 0); first > returned {
+			f.Errorf("the group has lost the offsets %d to %d, which are newer than its return", returned, first)
 		}
 	})
 }

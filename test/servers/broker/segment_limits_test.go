@@ -17,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -108,7 +109,8 @@ func (d *storeDisk) Usage(string) (vfs.Usage, error) {
 }
 
 // startWithFullSegments returns a broker whose disk is 76 % full, mostly with the segments of the queue large.
-func startWithFullSegments(t *testing.T) (r *running, small, large *unreadQueue) {
+// Its messages have expired. Unless attended is true, their groups are abandoned.
+func startWithFullSegments(t *testing.T, attended bool) (r *running, small, large *unreadQueue) {
 	c, cfg := newClock(), testConfig(t, eightFiles, refusingLoss)
 	cfg.Store.Retention.ReservedBytes = 0
 	disk := &storeDisk{root: cfg.Store.Root}
@@ -116,6 +118,16 @@ func startWithFullSegments(t *testing.T) (r *running, small, large *unreadQueue)
 	r = startWith(t, cfg, disk.use, c.set)
 	small, large = r.newUnreadQueue(5, 100), r.newUnreadQueue(500, 8000)
 	r.startLogFile()
+	for _, q := range []*unreadQueue{small, large} {
+		if attended {
+			join := r.keepsJoining(q.group, protocol.Clustering, q.topic, "*")
+			go func() {
+				for sleep.For(t.Context(), 29*time.Second) {
+					join()
+				}
+			}()
+		}
+	}
 	c.pass(80 * time.Hour)
 	r.Probe().Format.Finish(dataformat.Full)
 	r.startLogFile()
@@ -133,7 +145,7 @@ func startWithFullSegments(t *testing.T) (r *running, small, large *unreadQueue)
 // The unread messages have expired, so they are optional.
 func TestLowerLimitsOnAFullDiskWithSegments(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		r, small, large := startWithFullSegments(t)
+		r, small, large := startWithFullSegments(t, true)
 		r.wantRefusal(r.tryConfigure("unreadReservedTime=75"), "group "+large.group+" loses 500 unread messages")
 		r.tryConfigure("diskMaxUsedSpaceRatio=50\ndiskSpaceCleanForciblyRatio=60").is(protocol.Success, "")
 		time.Sleep(time.Minute)
@@ -143,9 +155,17 @@ func TestLowerLimitsOnAFullDiskWithSegments(t *testing.T) {
 	})
 }
 
+func TestLowerLevelOfCleaningCountsAnAbandonedBacklog(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r, small, large := startWithFullSegments(t, false)
+		r.wantRightCount("diskSpaceCleanForciblyRatio=60", large)
+		small.isWhole(r)
+	})
+}
+
 func TestEndOfHoldsMakesBacklogsInSegmentsOptional(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		r, small, large := startWithFullSegments(t)
+		r, small, large := startWithFullSegments(t, true)
 		r.configure("fileReservedTime", "400") // The messages are unexpired again, and held.
 		r.configure("diskSpaceWarningLevelRatio", "70")
 		time.Sleep(time.Minute)

@@ -70,7 +70,7 @@ func TestAbandonedBacklogGoesBeforeALongRetention(t *testing.T) {
 		b.offer(archive, count, 8000)
 		b.turnOver()
 		b.has(archive, 0, count)
-		if left := len(b.offsets(abandoned)); left == count || left < count/3 {
+		if left := len(b.offsets(abandoned)); left > 0 { // They have expired, and the log has lost unexpired messages.
 			t.Errorf("%d of %d abandoned messages are left", left, count)
 		}
 		b.untilLogged(`msg="wanted messages were removed for lack of space" broker=` + b.cfg.Identity.Name + " topic=" + abandoned)

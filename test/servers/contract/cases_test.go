@@ -13,6 +13,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/broker/replica/metasync"
+	"github.com/goddard-mq/goddard/internal/broker/state/learnt"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -89,6 +90,10 @@ func liteTopics(s *subject) string {
 
 func broadcastPull(s *subject, client string, offset int) (next string) {
 	return s.pull(offset, fields{"requestSource": protocol.SourceProxyBroadcast, "proxyFrowardClientId": client}).Fields.Text("nextBeginOffset")
+}
+
+func readsInOrder(s *subject) string {
+	return s.mentions(string(learnt.ReadsInOrder)+"@"+s.name+"@", protocol.GetState, fields{"table": learnt.RecordKind})
 }
 
 var cases = []tableCase{{
@@ -295,6 +300,11 @@ var cases = []tableCase{{
 	table: "lost messages", stateless: "each broker reports its own recent losses, which no client sees",
 }, {
 	table: "growths of ordered topics", stateless: "they are an attribute of their topic",
+}, {
+	table:  "learnt facts",
+	change: func(s *subject) { s.is("lock", "true", s.locks("owner")) },
+	kept:   shows("true", readsInOrder),
+	gone:   shows("false", readsInOrder),
 }, {
 	table: "groups that read in order", stateless: "they are learnt facts",
 }, {

@@ -50,6 +50,7 @@ var rules = []struct {
 		"queue ends": continues, "offsets of broadcasting consumers": continues, "statistics": continues, "leases of POP consumers": continues,
 		"notes of offsets":                   continues,
 		"history of groups":                  continues,
+		"learnt facts":                       continues,
 		"retry topics":                       "retries of old and new messages share a queue, and stay",
 		"messages in segments":               "the store hides the old messages, and the master then shortens the ranges",
 		"archived messages of tiered topics": "a late deletion keeps all messages of a tiered topic",

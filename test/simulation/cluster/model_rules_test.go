@@ -37,9 +37,9 @@ func newFeatureRule(name, page, quote string) *rule {
 // Why a message may be missing.
 var (
 	ruleAge = newRule("age",
-		"A message expires before it is consumed. That takes 14 days, unless you have set a retention time or the disk is over 75 % full.")
+		"A message expires before it is consumed. That takes a retention time that you have set, or 72 hours and a disk that is over 75 % full.")
 	ruleFullDisk = newRule("forced cleaning",
-		"A size limit that you have set removes unexpired messages. So does a full disk, if no group holds them.")
+		"A size limit that you have set removes unexpired messages. So does a full disk, if no group holds them firmly.")
 	ruleGivenUp = newRule("transaction given up",
 		"A transaction stays undecided for `fileReservedTime`.")
 	ruleReplaced = newFeatureRule("compaction", "develop/compacted-topics.md",

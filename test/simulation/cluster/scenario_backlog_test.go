@@ -38,6 +38,51 @@ func TestBacklogStopsOnlyItsTopic(t *testing.T) {
 	}
 }
 
+// A dead group's backlog has grown to the limit. A new master must not take it for firm, which would stop its topic, and
+// cost another topic its messages.
+func TestDeadGroupStopsNobodyAfterARestart(t *testing.T) {
+	const diskBytes, size = 6 << 20, 12000
+	settings := map[string]string{"cleanResourceInterval": "1000", "deleteCommitLogFilesInterval": "0"}
+	scenarioWith(t, "one-group", settings, func(w *world) {
+		for _, s := range w.servers() {
+			s.Disk.SetCapacity(diskBytes)
+		}
+		w.model.locked(func() { w.model.shortLog = true })
+		kept := w.createTopic(topic{name: "kept", attributes: map[string]string{"reserve.time": "720"}})
+		busy := w.createTopic(topic{name: "busy"})
+		w.pull(w.createGroup("dead", busy), succeed)
+		p, err := client.NewProducer(w.clientOptions(), client.CompressOver(1<<20))
+		w.must(err)
+		defer func() { _ = p.Close() }()
+		send := func(t *topic, bytes int) {
+			for range bytes / size {
+				w.sleep(250 * time.Millisecond)
+				m := w.model.newMessage(t, "", 0)
+				out := m.forSDK()
+				out.Properties = map[string]string{"padding": strings.Repeat("x", size)}
+				w.must(w.sendAs(w.ctx, p, m, out))
+			}
+		}
+		send(busy, 8*size)
+		consuming, stop := context.WithTimeout(w.ctx, 15*time.Second)
+		defer stop()
+		w.programs[len(w.programs)-1](consuming)
+		w.setBrokers("holdUnreadMessages", "false")
+		send(busy, diskBytes) // The group loses its next message.
+		w.setBrokers("holdUnreadMessages", "true")
+		w.sleep(2 * time.Minute)
+		send(kept, diskBytes*30/100)
+		send(busy, diskBytes/2)
+
+		for _, end := range []func(*server){(*server).stop, (*server).kill} {
+			w.model.disturbed(func() { w.outage(w.random("outage"), []*server{w.serverIn("master")}, end) })
+			w.awaitHealth()
+			send(busy, diskBytes/2)
+		}
+		w.must(w.auditTopic(kept))
+	})
+}
+
 func backlogStopsOnlyItsTopic(w *world, diskBytes int) {
 	const size = 4000
 	w.model.locked(func() { w.model.shortLog = true })

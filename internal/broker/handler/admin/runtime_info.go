@@ -28,6 +28,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/state/binding"
 	"github.com/goddard-mq/goddard/internal/broker/table/stats"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/hold"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/lossguard"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/lost"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/tier"
@@ -62,17 +63,14 @@ type RuntimeHandler struct {
 	Version  string // of Goddard
 	Access   string // see protocol.AccessControlKey
 
+	Holds        *hold.Service
 	Limits       *lossguard.Keeper
 	Lost         *lost.Ledger
 	Provenance   *provenance.Keeper
 	Transactions *transaction.Manager
 
-	// Refused is hold.Service.Refused.
-	Refused func() map[string]int64
 	// Incomplete returns retain.Status.IncompleteQueues.
 	Incomplete func() int64
-	// IsNewMaster is hold.Service.IsNewMaster.
-	IsNewMaster func() bool
 
 	failures atomic.Pointer[failures]
 }
@@ -134,8 +132,10 @@ func (h *RuntimeHandler) Serve(x *remoting.Exchange) (*remoting.Command, error) 
 			all := func(*protocol.LogHold) bool { return true } // This request needs the right to see the whole cluster.
 			t.text(protocol.SendRefusalKey, protocol.NameHolds(refusalText(err), err, all))
 		}
-		if refused := h.Refused(); len(refused) > 0 {
-			t.text(protocol.RefusedTopicsKey, strings.Join(slices.Sorted(maps.Keys(refused)), " "))
+		if refused := slices.Sorted(maps.Keys(h.Holds.Refused())); len(refused) > 0 {
+			t.text(protocol.RefusedTopicsKey, strings.Join(refused, " "))
+			expires := func(topic string) bool { return !h.Holds.IsEndless(topic) }
+			t.text(protocol.RefusedEndlessKey, strings.Join(slices.DeleteFunc(refused, expires), " "))
 		}
 		if n := h.Incomplete(); n > 0 {
 			t.number(protocol.IncompleteQueuesKey, n)
@@ -150,7 +150,7 @@ func (h *RuntimeHandler) Serve(x *remoting.Exchange) (*remoting.Command, error) 
 		if h.Role.Diverged() && !h.Role.IsMaster() {
 			t.text(protocol.DivergedKey, replication.ErrOtherLog.Error())
 		}
-		if h.IsNewMaster() {
+		if h.Holds.IsNewMaster() {
 			t.number(protocol.NewMasterKey, 1)
 		}
 		if info.Failed > 0 {

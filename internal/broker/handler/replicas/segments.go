@@ -25,3 +25,13 @@ func (h SegmentsHandler) Read(x *remoting.Exchange) (*remoting.Command, error) {
 	}
 	return &remoting.Command{Header: header.Of(head), Body: records}, nil
 }
+
+// MakeRoom serves protocol.AskForRoom.
+func (h SegmentsHandler) MakeRoom(x *remoting.Exchange) (*remoting.Command, error) {
+	var req protocol.AskForRoomHeader
+	if err := header.Decode(x.Request.Fields, &req); err != nil {
+		return nil, err
+	}
+	h.Segments.NoteShortage(req.Bytes)
+	return &remoting.Command{}, nil
+}

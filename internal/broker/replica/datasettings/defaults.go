@@ -6,6 +6,7 @@ package datasettings
 import (
 	"maps"
 
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
@@ -16,10 +17,14 @@ import (
 // config.DefaultsKey, such as a Java broker, has config.RocketMQValues although nobody has chosen them. A copy uses its
 // own defaults in their place. Otherwise it would still remove unread messages long after it has taken over.
 func (s *Settings[T]) withOwnDefaults(master map[string]string) map[string]string {
+	master = maps.Clone(master)
+	// Until the upgrade is finished, the master may run version 1.5, whose default is a deadline of 14 days.
+	if key := "unreadReservedTime"; master[key] == "336" && s.d.Format.Finished() < dataformat.V11 {
+		master[key] = s.defaults[key]
+	}
 	if master[config.DefaultsKey] == config.SafeDefaults {
 		return master
 	}
-	master = maps.Clone(master)
 	delete(master, config.DefaultsKey)
 	for _, kv := range config.RocketMQValues {
 		if value, known := s.defaults[kv.Key]; known && master[kv.Key] == kv.Value {

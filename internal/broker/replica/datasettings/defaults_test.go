@@ -7,6 +7,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 )
 
 func TestOnlyChosenValuesOfRocketMQAreInherited(t *testing.T) {
@@ -29,6 +31,23 @@ func TestOnlyChosenValuesOfRocketMQAreInherited(t *testing.T) {
 		b.start("")
 		b.has("as a mirror of "+master, want)
 	}
+}
+
+func TestDefaultDeadlineOfThePreviousReleaseIsNotInherited(t *testing.T) {
+	t.Parallel()
+	b := newBroker(t, "")
+	format, err := dataformat.Open(dataformat.Options{FS: b.deps.FS, Root: b.deps.Root})
+	if err != nil {
+		t.Fatal(err)
+	}
+	b.deps.Format = format
+	b.start("")
+	master := parse("defaultSettings=safe unreadReservedTime=336")
+	b.copies(master)
+	b.has("during the upgrade", "unreadReservedTime=0")
+	format.Finish(dataformat.V11)
+	b.copies(master)
+	b.has("after the upgrade", "unreadReservedTime=336")
 }
 
 // The previous release removes unread messages from a store without the mark.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/cluster/migration"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
@@ -33,6 +34,7 @@ type Deps[T any] struct {
 	Root     string // of the store
 	Config   *config.Live[T]
 	Defaults *T
+	Format   *dataformat.Gate
 	// Chosen has the keys that an operator has set, possibly to their defaults. Other values than the default count as chosen, too.
 	Chosen []string
 	// Unset has the keys that an operator has unset while the broker did not run. Their saved values are not used.

@@ -20,6 +20,7 @@ type testConfig struct {
 	Filter bool   `rmq:"enablePropertyFilter"`
 	Levels string `rmq:"messageDelayLevel"`
 	Hours  int    `rmq:"fileReservedTime,min=0"`
+	Unread int    `rmq:"unreadReservedTime"`
 	Checks int    `rmq:"transactionCheckMax"`
 	LMQ    bool   `rmq:"enableLmq,restart,fixed"`
 	Hold   bool   `rmq:"holdUnreadMessages"`

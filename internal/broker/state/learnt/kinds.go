@@ -10,7 +10,8 @@ type Kind string
 const (
 	// Identity has the random id of Topic or of Group, by which the token of a plan recognizes it.
 	Identity Kind = "identity"
-	// Abandoned says that Group has stopped reading Topic. The value is empty.
+	// Abandoned says that Group has stopped reading Topic, if the value is empty. Otherwise the value is the time at which
+	// the group has returned, in Unix milliseconds. Its older messages are then optional.
 	Abandoned Kind = "abandoned"
 	// ReadsInOrder says that Group locks queues of Topic, or pops it in order. Package inorder has the values.
 	ReadsInOrder Kind = "in-order"

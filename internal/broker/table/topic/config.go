@@ -24,6 +24,9 @@ type Config struct {
 	Growth        protocol.Growth
 	Traced        bool // the broker records the deliveries to POP consumers (attribute trace)
 
+	// ReservedAssumed is true if nobody has chosen Reserved, see attr.ReserveAssumed.
+	ReservedAssumed bool
+
 	// Since is the end of the log, a physical offset, when the topic was created. Older messages with this topic name belong to
 	// a deleted topic. 0: not known, as for topics of a Java broker.
 	Since int64
@@ -70,14 +73,15 @@ const (
 // newConfig returns the Config of c. It uses the maps of c.
 func newConfig(c *protocol.TopicConfig) *Config {
 	return &Config{
-		TopicConfig:   *c,
-		QueueType:     QueueType(attribute(c, attrQueueType)),
-		CleanupPolicy: CleanupPolicy(attribute(c, attrCleanupPolicy)),
-		MessageType:   MessageType(attribute(c, attrMessageType)),
-		Reserved:      reserved(c),
-		Dedup:         dedup(c),
-		Growth:        protocol.GrowthOf(c.Attributes),
-		Traced:        c.Attributes[attrTrace] == "true",
+		TopicConfig:     *c,
+		QueueType:       QueueType(attribute(c, attrQueueType)),
+		CleanupPolicy:   CleanupPolicy(attribute(c, attrCleanupPolicy)),
+		MessageType:     MessageType(attribute(c, attrMessageType)),
+		Reserved:        reserved(c),
+		ReservedAssumed: attr.IsAssumed(c.Attributes),
+		Dedup:           dedup(c),
+		Growth:          protocol.GrowthOf(c.Attributes),
+		Traced:          c.Attributes[attrTrace] == "true",
 	}
 }
 
@@ -99,8 +103,11 @@ func reserved(c *protocol.TopicConfig) time.Duration {
 	return time.Duration(min(hours, mostHours)) * time.Hour
 }
 
-// mostHours is about 100 years. It prevents overflows.
-const mostHours = 100 * 365 * 24
+// NeverExpires reports whether the topic's own retention time stands for "for ever".
+func (c *Config) NeverExpires() bool { return c.Reserved >= mostHours*time.Hour }
+
+// mostHours prevents overflows.
+const mostHours = protocol.NoDeadline
 
 // attribute returns the value of an attribute, or its default.
 func attribute(c *protocol.TopicConfig, key string) string {

@@ -21,6 +21,8 @@ type Backlog struct {
 	Spare    int64  `json:"spare,omitempty"`
 	// Unclaimed is what a topic without groups has in the log. It is spare if the backlog is small, and otherwise unwanted.
 	Unclaimed int64 `json:"-"`
+	// Endless is true if the topic never expires.
+	Endless bool `json:"endless,omitempty"`
 }
 
 // Add adds the parts of another backlog.
@@ -75,6 +77,9 @@ const (
 	smallPercent = 5
 	// resumePercent is the part of Verdict.Limit to which the firm backlogs must shrink before a refusal ends.
 	resumePercent = 97
+	// endlessPercent is the part of Verdict.Limit from which the firm and optional backlogs stop a topic that never expires.
+	// The rest is for small topics and for what arrives until the next verdict, so that no optional backlog shrinks for it.
+	endlessPercent = 85
 )
 
 // Judge returns the verdict for the claims on a disk. refusePercent is the usage above which all sends are refused.
@@ -91,8 +96,9 @@ func Judge(claims []Claim, disk vfs.Usage, refusePercent int, refusing bool) Ver
 	keepsDeleted := false
 	var v Verdict
 	var backlogs []Backlog
-	var away, overflow, wanted int64
+	var away, overflow, wanted, optional int64
 	firmByTopic := map[string]int64{}
+	endless := map[string]bool{}
 	for _, c := range claims {
 		other -= c.Bytes - c.Indexes
 		if c.Removals.KeepsDeleted {
@@ -106,7 +112,11 @@ func Judge(claims []Claim, disk vfs.Usage, refusePercent int, refusing bool) Ver
 	}
 	for _, b := range backlogs {
 		v.Firm += b.Firm
+		optional += b.Optional
 		wanted += b.Firm + b.Optional + b.Spare
+		if b.Endless {
+			endless[b.Topic] = true
+		}
 		if b.Topic != "" {
 			firmByTopic[b.Topic] += b.Firm
 		}
@@ -135,6 +145,12 @@ func Judge(claims []Claim, disk vfs.Usage, refusePercent int, refusing bool) Ver
 		v.OptionalCap = Unlimited
 	} else if v.Firm >= threshold(v.Limit) {
 		v.Refused = withoutSmallest(firmByTopic, smallRoom)
+		return v
+	}
+	nearly := func(bytes int64) int64 { return threshold(bytes / 100 * endlessPercent) }
+	if len(endless) > 0 && optional > smallRoom && used >= nearly(full/6*5) && v.Firm+optional >= nearly(v.Limit) {
+		v.Refused = withoutSmallest(firmByTopic, smallRoom)
+		maps.DeleteFunc(v.Refused, func(topic string, _ int64) bool { return !endless[topic] })
 	}
 	return v
 }

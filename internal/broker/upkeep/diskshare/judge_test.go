@@ -25,6 +25,10 @@ func diskAt(used int64) vfs.Usage {
 func firmOf(topic string, n int64) Backlog     { return Backlog{Topic: topic, Firm: n * percent} }
 func optionalOf(topic string, n int64) Backlog { return Backlog{Topic: topic, Optional: n * percent} }
 
+func endlessOf(topic string, n int64) Backlog {
+	return Backlog{Topic: topic, Firm: n * percent, Endless: true}
+}
+
 func spareOf(topic string, n int64) Backlog { return Backlog{Topic: topic, Spare: n * percent} }
 
 func claim(bytes int64, backlogs ...Backlog) Claim {
@@ -63,6 +67,14 @@ func TestJudge(t *testing.T) {
 		{what: "other data, and room left", used: 80, claims: []Claim{claim(20, firmOf("a", 20))}},
 		{what: "other data, and no room left", used: 86, claims: []Claim{claim(26, firmOf("a", 26))}, refused: map[string]int64{"a": 26}},
 		{what: "a disk full of other data", used: 95, claims: []Claim{claim(2, firmOf("a", 1), optionalOf("b", 1))}},
+		{
+			what: "a topic that never expires stops before others lose", used: 85,
+			claims:  []Claim{claim(85, endlessOf("a", 32), endlessOf("b", 1), firmOf("c", 10), optionalOf("d", 29))},
+			refused: map[string]int64{"a": 32},
+		},
+		{what: "it has room", used: 85, claims: []Claim{claim(85, endlessOf("a", 40), optionalOf("d", 20))}},
+		{what: "nobody can lose for it", used: 85, claims: []Claim{claim(85, endlessOf("a", 70), optionalOf("d", 4))}},
+		{what: "spare messages yield to it", used: 85, claims: []Claim{claim(85, endlessOf("a", 40), spareOf("d", 40))}},
 		{what: "optional backlogs never refuse", used: 85, claims: []Claim{claim(85, optionalOf("a", 80), optionalOf("b", 5))}, cap: 70},
 		{what: "optional backlogs yield", used: 85, claims: []Claim{claim(85, firmOf("a", 50), optionalOf("b", 30), optionalOf("c", 1))}, cap: 24},
 		{

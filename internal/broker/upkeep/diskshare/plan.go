@@ -21,6 +21,7 @@ func (p Plan) byTopic() map[string]Backlog {
 	for _, q := range p {
 		b := all[q.Topic]
 		b.Topic = q.Topic
+		b.Endless = q.Endless
 		b.Spare += q.Bytes(spare(q))
 		b.Optional += q.Bytes(optional(q))
 		b.Firm += q.Bytes(firm(q))
@@ -67,6 +68,9 @@ func (p Plan) shrinkTo(of part, bytes int64, cause retention.Cause) {
 
 // apply gives up the spare and the optional messages that exceed their shares.
 func (p Plan) apply(s Shares, cause retention.Cause) {
+	if s.SpareCap != Unlimited || s.OptionalCap != Unlimited {
+		p.shrink(stale, 0, cause)
+	}
 	backlogs := p.byTopic()
 	var others Plan
 	for _, q := range p {
@@ -81,6 +85,15 @@ func (p Plan) apply(s Shares, cause retention.Cause) {
 	others.shrink(spare, s.SpareCap, cause)
 	p.shrink(optional, s.OptionalCap, cause)
 }
+
+// StaleBytes returns the size of the stale messages that stay.
+func (p Plan) StaleBytes() int64 {
+	_, bytes := p.sizes(stale)
+	return bytes
+}
+
+// GiveUpStale gives up some bytes of stale messages, beginning with the oldest of the topics that have the most.
+func (p Plan) GiveUpStale(bytes int64) { p.shrinkTo(stale, p.StaleBytes()-bytes, retention.CauseDisk) }
 
 // FitDisk applies the shares of a verdict. Unless forcibly is true, it gives up only expired messages.
 func (p Plan) FitDisk(s Shares, forcibly bool) {
@@ -99,9 +112,10 @@ func (p Plan) FitSize(room int64) {
 	p.apply(divide(p.Backlogs(), room-firmBytes, smallRoom, smallRoom), retention.CauseSize)
 	for _, q := range p {
 		if q.large == "" {
-			room -= q.Bytes(q.Keep, q.Firm)
+			room -= q.Bytes(q.ifDecided(q.firstFresh(), q.Firm))
 		}
 	}
+	p.shrinkTo(stale, room-firmBytes, retention.CauseSize)
 	p.shrinkTo(firm, room, retention.CauseSize)
 }
 
@@ -127,8 +141,8 @@ func (p Plan) ToCopy() (bytes int64) {
 // MakeRoom gives up some bytes of spare and optional messages, in segments or in the log file that is to be removed. It
 // gives up nothing if there are too few.
 func (p Plan) MakeRoom(bytes int64) {
-	spareBehind := func(q *Queue) (from, to int64) { return q.Keep, min(q.Held, q.FileEnd) }
-	optionalBehind := func(q *Queue) (from, to int64) { return max(q.Keep, q.Held), min(q.Firm, q.FileEnd) }
+	spareBehind := func(q *Queue) (from, to int64) { return q.ifDecided(q.Keep, min(q.Held, q.FileEnd)) }
+	optionalBehind := func(q *Queue) (from, to int64) { return q.ifDecided(max(q.Keep, q.Held), min(q.Firm, q.FileEnd)) }
 	_, spareBytes := p.sizes(spareBehind)
 	_, optionalBytes := p.sizes(optionalBehind)
 	if spareBytes+optionalBytes >= bytes {
@@ -156,7 +170,7 @@ func (p Plan) Growth(begin, end, fileBytes int64) (peak int64) {
 	for _, q := range p {
 		for _, piece := range q.Pieces {
 			if q.large == "" {
-				wanted[piece.File] += piece.within(q.Keep, q.End).Bytes
+				wanted[piece.File] += piece.within(q.firstFresh(), q.End).Bytes
 			}
 		}
 	}

@@ -9,9 +9,9 @@ import (
 	"testing"
 )
 
-// queueOf returns a queue with one letter for each message of 10 bytes: s for spare, o for optional, f for firm, and u for
-// unclaimed. A "|" marks where the log begins, and each ">" the end of a log file of 100 bytes. A "#" stands for a firm
-// message of 500 bytes.
+// queueOf returns a queue with one letter for each message of 10 bytes: x for stale, s for spare, o for optional, f for
+// firm, ? for undecided, and u for unclaimed. A "|" marks where the log begins, and each ">" the end of a log file of
+// 100 bytes. A "#" stands for a firm message of 500 bytes.
 func queueOf(topic, messages string) *Queue {
 	q := &Queue{Topic: topic}
 	file := int64(0)
@@ -40,6 +40,13 @@ func queueOf(topic, messages string) *Queue {
 		case 'u', 's':
 			q.Unclaimed = letter == 'u'
 			q.Held = q.End
+			q.Firm = q.End
+		case 'x':
+			q.Unexpired = q.End
+			q.Held = q.End
+			q.Firm = q.End
+		case '?':
+			q.Undecided = true
 			q.Firm = q.End
 		case 'o':
 			q.Firm = q.End
@@ -102,6 +109,15 @@ func TestWhatIsGivenUp(t *testing.T) {
 			p.FitDisk(Shares{}, false)
 		}, "1d"},
 
+		"stale messages stay while all has room":   {"a:xxss b:oo", disk(AllStays), "0 0"},
+		"they go before any other topic's":         {"a:xxs b:oooo", disk(Shares{Unlimited, Unlimited, 30}), "2d 1d"},
+		"the largest stale part goes first":        {"a:xxxxss b:xf", func(p Plan) { p.GiveUpStale(20) }, "2d 0"},
+		"a shortage takes only stale messages":     {"a:xxss b:xf", func(p Plan) { p.GiveUpStale(1000) }, "2d 1d"},
+		"stale messages go first for a size limit": {"a:xxxx b:ssss", size(60), "2b 0"},
+		"an undecided queue stays":                 {"a:????f b:oo", disk(Shares{}), "0 2d"},
+		"it takes no room from others":             {"a:????f b:ff", size(30), "0 0"},
+		"it makes no room for a move":              {"a:??|??>", room(10), "0"},
+
 		"a large message is no sample":        {"a:#ffffffff b:oooo", size(620), "0 0"},
 		"spare messages go first":             {"a:ssss b:oooo c:ffff", size(100), "2b 0 0"},
 		"optional messages go next":           {"a:ssss b:oooo c:ffff", size(60), "4b 2b 0"},
@@ -120,6 +136,14 @@ func TestWhatIsGivenUp(t *testing.T) {
 		if got := givenUp(p); got != row.want {
 			t.Errorf("%s: got %s, want %s", situation, got, row.want)
 		}
+	}
+}
+
+func TestStaleAndUndecidedMessagesTakeNoShare(t *testing.T) {
+	t.Parallel()
+	got := planOf("a:xxsof a:s???ff").Backlogs()
+	if want := (Backlog{Topic: "a", Spare: 10, Optional: 10, Firm: 30}); len(got) != 1 || got[0] != want {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
 

@@ -38,6 +38,10 @@ type Parts struct {
 	Unexpired int64
 	// Unclaimed is true if no group reads the topic. All its messages are spare.
 	Unclaimed bool
+	// Undecided is true if the parts below Firm may be wrong.
+	Undecided bool
+	// Endless is true if the messages are firm because they never expire.
+	Endless bool
 }
 
 // Queue is a queue with wanted messages.
@@ -68,16 +72,29 @@ func (q *Queue) Bytes(from, to int64) (bytes int64) {
 // part selects the offsets [from, to) of a queue.
 type part func(*Queue) (from, to int64)
 
-// spare leaves out the unclaimed messages in the log.
+func stale(q *Queue) (from, to int64) { return q.Keep, min(q.Held, q.Unexpired) }
+
+// spare leaves out the stale messages, and the unclaimed ones in the log.
 func spare(q *Queue) (from, to int64) {
 	if q.Unclaimed {
 		return q.Keep, q.InLog
 	}
-	return q.Keep, q.Held
+	return q.ifDecided(q.firstFresh(), q.Held)
 }
 
-func optional(q *Queue) (from, to int64) { return max(q.Keep, q.Held), q.Firm }
+func optional(q *Queue) (from, to int64) { return q.ifDecided(max(q.Keep, q.Held), q.Firm) }
 func firm(q *Queue) (from, to int64)     { return max(q.Keep, q.Firm), q.End }
+
+// firstFresh returns the first offset that stays, and is not stale.
+func (q *Queue) firstFresh() int64 { return max(q.Keep, min(q.Held, q.Unexpired)) }
+
+// ifDecided returns some offsets, or none if the queue is undecided.
+func (q *Queue) ifDecided(from, to int64) (int64, int64) {
+	if q.Undecided {
+		return to, to
+	}
+	return from, to
+}
 
 // keepNewest gives up the oldest messages of the offsets [from, to), so that at most some bytes of them stay.
 func (q *Queue) keepNewest(from, to, bytes int64, cause retention.Cause) {

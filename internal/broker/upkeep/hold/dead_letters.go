@@ -15,9 +15,18 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// ownerOfLetters returns the group of a dead-letter topic, or false for another topic.
+// ownerOfLetters returns the group of a dead-letter topic, or false for another topic. Transactions that were given up
+// count as the dead letters of the broker's own group.
 func ownerOfLetters(topic string) (group string, ok bool) {
+	if topic == protocol.TopicTransCheckMax {
+		return protocol.GroupSysTrans, true
+	}
 	return strings.CutPrefix(topic, protocol.DeadLetterPrefix)
+}
+
+func keepsLetters(topic string) bool {
+	_, ok := ownerOfLetters(topic)
+	return ok
 }
 
 // openLetters returns the messages of a dead-letter topic that were not resent.

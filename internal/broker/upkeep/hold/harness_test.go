@@ -64,17 +64,30 @@ func newMaster(p *brokerparts.Parts) *master {
 	m.config.Reserved = reserved
 	m.config.UnreadReserved = unreadReserved
 	m.config.Interval = time.Hour // A test begins each survey itself.
+	m.create()
+	p.PutTopic("orders", 1, 1)
+	return m
+}
+
+// replace gives the stored state to a new master.
+func (m *master) replace() {
+	m.create()
+	m.connect()
+	m.lead()
+}
+
+func (m *master) create() {
+	p := m.Parts
 	m.holds = hold.New(hold.Deps{
 		Logger:          p.Logger,
 		Topics:          p.Topics,
 		Groups:          p.Groups,
 		Readers:         p.Readers,
+		Learnt:          p.Learnt,
 		FileBytes:       1000,
 		Config:          m.retention,
 		RetentionChosen: func() bool { return m.chosen },
 	})
-	p.PutTopic("orders", 1, 1)
-	return m
 }
 
 func (m *master) retention() *store.RetentionConfig {
@@ -158,7 +171,7 @@ func (m *master) pulled(name string, next int64) {
 }
 
 // wanted describes the result of Wanted, with "QUEUE FROM UNEXPIRED FIRM END" for each queue. If some messages are spare,
-// "spare below HELD" or "unclaimed" follows.
+// "spare below HELD" or "unclaimed" follows, and so may "undecided".
 func (m *master) wanted(withSegments ...string) string {
 	m.Helper()
 	hasSegments := map[string]bool{}
@@ -174,6 +187,9 @@ func (m *master) wanted(withSegments ...string) string {
 			text += " unclaimed"
 		} else if w.Held > w.From {
 			text += fmt.Sprint(" spare below ", w.Held)
+		}
+		if w.Undecided {
+			text += " undecided"
 		}
 		texts = append(texts, text)
 	}

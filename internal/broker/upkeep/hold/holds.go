@@ -20,6 +20,11 @@ import (
 type hold struct {
 	protocol.LogHold
 	spans readers.Spans
+	// firm has the messages that can make a full disk refuse sends, as long as they have not expired.
+	firm readers.Spans
+	// undecided is true while a new master does not know whether the group is abandoned. Nothing is firm then.
+	undecided bool
+
 	begin int64 // is the physical offset of the oldest message, once locate is called
 }
 
@@ -49,7 +54,7 @@ func (s *Service) holdsIn(ctx context.Context, t *topic.Config, now time.Time) *
 			continue
 		}
 		h := &hold{Group: group, Topic: t.TopicName, Messages: spans.Messages(), spans: spans}
-		h.State = s.stateOf(ctx, in, h)
+		s.judge(ctx, in, h)
 		in.holds = append(in.holds, h)
 	}
 	return in
@@ -93,14 +98,9 @@ func (s *Service) Unread(t *topic.Config) map[string]readers.Spans {
 	return unread
 }
 
-// isFirm reports whether the unexpired messages of a hold can make a full disk refuse sends.
-func (s *Service) isFirm(h *hold) bool {
-	return s.mayRefuse(h.Topic) && h.State != protocol.HoldAbandoned
-}
-
 // mayRefuse reports whether the settings let a hold in a topic cause a refusal.
 func (s *Service) mayRefuse(topic string) bool {
-	return s.d.Config().HoldUnread && !protocol.IsDeadLetterTopic(topic)
+	return s.d.Config().HoldUnread && !keepsLetters(topic)
 }
 
 // keptOutsideLog reports whether the messages of a topic outlive their log file. Retention removes no file before its

@@ -148,9 +148,75 @@ func TestWhatAGroupHolds(t *testing.T) {
 				m.lead()
 				m.Pass(heartbeats - time.Second)
 			},
+			"billing 3 idle", "orders 5 5 8 8 undecided", "billing",
+		},
+		"it has lost its oldest message only under this new master": {
+			func(m *master) {
+				m.wanted()
+				m.Store.HideBefore("orders", m.Store.LogEnd())
+				m.Send("orders", 0, 3)
+			},
 			"billing 3 idle", "orders 5 5 5 8", "billing",
 		},
-		"a member returns": {
+		"an earlier master has found it abandoned": {
+			func(m *master) {
+				remove(m)
+				m.wanted()
+				m.replace()
+			},
+			"billing 3 abandoned", "orders 5 5 8 8 spare below 8", "",
+		},
+		"it was abandoned, and has returned": {
+			func(m *master) {
+				remove(m)
+				m.wanted()
+				m.Pass(time.Second)
+				m.Send("orders", 0, 2)
+				m.join("billing", "a", "*")
+			},
+			"billing 5 reading", "orders 5 5 8 10", "billing",
+		},
+		"it has returned, and nothing is newer": {
+			func(m *master) {
+				remove(m)
+				m.wanted()
+				m.join("billing", "a", "*")
+			},
+			"billing 3 reading", "orders 5 5 8 8", "",
+		},
+		"it has paid a visit to an earlier master": {
+			func(m *master) {
+				remove(m)
+				m.wanted()
+				m.Commit("orders", "billing", 6)
+				m.wanted()
+				m.Pass(time.Second)
+				m.Send("orders", 0, 2)
+				m.replace()
+			},
+			"billing 4 idle", "orders 6 6 8 10", "billing",
+		},
+		"it has returned, and has been reset after it caught up": {
+			func(m *master) {
+				remove(m)
+				m.wanted()
+				m.Commit("orders", "billing", 8)
+				m.replace()
+				m.Offsets.Reset("orders", "billing", 0, 5)
+			},
+			"billing 3 idle", "orders 5 5 5 8", "billing",
+		},
+		"it is far behind, and its member has just left": {
+			func(m *master) {
+				expire(m)
+				member := m.join("billing", "a", "*")
+				m.wanted()
+				m.Members.Leave(member, "billing")
+				m.Pass(heartbeats - time.Second)
+			},
+			"billing 7 idle", "orders 1 5 5 8", "billing",
+		},
+		"a member comes before a master has found it abandoned": {
 			func(m *master) {
 				expire(m)
 				m.join("billing", "a", "*")

@@ -13,6 +13,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/readers"
 	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/state/learnt"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/diskshare"
@@ -26,6 +27,7 @@ type Deps struct {
 	Topics    *topic.Table
 	Groups    *group.Table
 	Readers   *readers.List
+	Learnt    *learnt.Table
 	FileBytes int64 // is the size of a log file
 	Config    func() *store.RetentionConfig
 	// RetentionChosen reports whether the operator has set fileReservedTime, which is a promise to delete.
@@ -73,6 +75,9 @@ type Service struct {
 	// found has the holds that Wanted has found since the last survey, which saves the next survey from searching them.
 	found atomic.Pointer[[]*topicHolds]
 	scans scans
+	// attended has the holds that were found with a member. alive also has those that had lost nothing, and abandoned
+	// those that were found abandoned.
+	attended, alive, abandoned sightings
 
 	// Only retention uses the remaining fields.
 
@@ -108,6 +113,9 @@ func (s *Service) Needs(end int64, expired func(topic string) bool) error {
 	case p == nil || !s.complete():
 		return ErrNotKnown
 	}
+	if t := s.endlessBelow(end); t != "" {
+		return &protocol.HoldError{Endless: t, Private: s.d.Private}
+	}
 	h := s.oldestBelow(end, func(t *topic.Config) bool { return !expired(t.TopicName) })
 	if h == nil {
 		return nil
@@ -121,8 +129,8 @@ func (s *Service) Needs(end int64, expired func(topic string) bool) error {
 	return e
 }
 
-// Refusal returns a *protocol.HoldError if sends to a topic must be refused, because its unread messages fill the disk.
-// It does not block.
+// Refusal returns a *protocol.HoldError if sends to a topic must be refused, because the messages that it must keep
+// fill the disk. It does not block.
 func (s *Service) Refusal(topic string) error {
 	refused := s.Refused()
 	if len(refused) == 0 {
@@ -137,6 +145,9 @@ func (s *Service) Refusal(topic string) error {
 		e.OtherBytes += other
 	}
 	e.OtherBytes -= bytes
+	if s.IsEndless(topic) {
+		e.Endless = topic
+	}
 	if last := s.surveyed.Load(); last != nil {
 		e.Holds = last.large[topic]
 	}
@@ -165,7 +176,7 @@ func (s *Service) Wants(end int64) bool {
 	inFile := func(span readers.Span) bool { return s.physicalOffset(span) < end }
 	wanted := false
 	s.d.Topics.Each(func(_ string, t *topic.Config) bool {
-		if hasDefaultRetention(t) && !keptOutsideLog(t) {
+		if s.mayOutlast(t) && !keptOutsideLog(t) {
 			wanted = slices.ContainsFunc(s.d.Readers.Started(t), inFile)
 			for _, spans := range s.unfinished(t) {
 				wanted = wanted || slices.ContainsFunc(spans, inFile)
@@ -182,9 +193,42 @@ func (s *Service) extends() bool {
 	return cfg.UnreadReserved > cfg.Reserved && !s.d.RetentionChosen()
 }
 
-func hasDefaultRetention(t *topic.Config) bool { return t.Reserved == 0 }
+// mayOutlast reports whether nobody has given a topic a retention time, so that its unread messages may stay longer. An
+// assumed time applies to them only without holdUnreadMessages, where they would keep the whole log.
+func (s *Service) mayOutlast(t *topic.Config) bool {
+	return t.Reserved == 0 || (t.ReservedAssumed && s.d.Config().HoldUnread)
+}
 
-// oldestBelow returns a firm hold that begins below a physical offset in one of the selected topics, or nil.
+// Outlasts implements retention.Hold.
+func (s *Service) Outlasts(topic string) bool {
+	t := s.d.Topics.Get(topic)
+	return t != nil && !keptOutsideLog(t) && s.mayOutlast(t) && s.unreadTime() > t.Reserved
+}
+
+// IsEndless reports whether all messages of a topic are firm, because they never expire.
+func (s *Service) IsEndless(name string) bool {
+	t := s.d.Topics.Get(name)
+	return t != nil && t.NeverExpires() && s.mayRefuse(name) && !keptOutsideLog(t) && !protocol.OnlyForDelivery(name)
+}
+
+// endlessBelow returns a topic that never expires and has a message below a physical offset, or "".
+func (s *Service) endlessBelow(end int64) string {
+	st := s.parts.Load().Store
+	for name := range s.d.Topics.Reserved() {
+		if !s.IsEndless(name) {
+			continue
+		}
+		for _, id := range st.QueueIDs(name) {
+			all := readers.Span{Queue: store.QueueName{Topic: name, QueueID: id}}
+			if all.From, all.End = st.QueueRange(name, id); all.From < all.End && s.physicalOffset(all) < end {
+				return name
+			}
+		}
+	}
+	return ""
+}
+
+// oldestBelow returns a firm or undecided hold that begins below a physical offset in one of the selected topics, or nil.
 func (s *Service) oldestBelow(end int64, selected func(*topic.Config) bool) (oldest *hold) {
 	now := s.parts.Load().Store.Now()
 	search := func(_ string, t *topic.Config) bool {
@@ -192,8 +236,8 @@ func (s *Service) oldestBelow(end int64, selected func(*topic.Config) bool) (old
 			return true
 		}
 		for _, h := range s.holdsIn(context.Background(), t, now).holds {
-			if !s.isFirm(h) {
-				continue
+			if !h.undecided || !s.mayRefuse(h.Topic) {
+				h.spans = h.firm
 			}
 			s.locate(h)
 			if h.begin < end && (oldest == nil || h.compare(oldest) < 0) {

@@ -60,9 +60,9 @@ func (s *Service) describe(ctx context.Context, in *topicHolds, r *room) []proto
 			h.LogBytes = h.Bytes
 		}
 		switch {
-		case !s.isFirm(h):
+		case len(h.firm) == 0:
 		case r.moving:
-			for _, span := range h.spans {
+			for _, span := range h.firm {
 				weights[i] += sizes[span.Queue](max(span.From, s.firstUnexpired(ctx, in, span.Queue)), span.End)
 			}
 			h.Percent = percentOf(weights[i], r.forBacklog(weights[i]))

@@ -50,6 +50,9 @@ func (s *Service) survey(ctx context.Context) *survey {
 		return nil
 	}
 	all := s.findAll(ctx)
+	if ctx.Err() == nil {
+		s.forgetEnded(all)
+	}
 	if len(all) == 0 {
 		return nil
 	}
@@ -109,7 +112,7 @@ func (s *Service) Of(ctx context.Context, t *topic.Config) protocol.LogHolds {
 			slices.SortFunc(result.Holds, largestFirst)
 		}
 	}
-	if extends && hasDefaultRetention(t) && !keptOutsideLog(t) {
+	if extends && s.mayOutlast(t) && !keptOutsideLog(t) {
 		result.UnreadHours = int64(s.d.Config().UnreadReserved / time.Hour)
 	}
 	return result
@@ -117,7 +120,7 @@ func (s *Service) Of(ctx context.Context, t *topic.Config) protocol.LogHolds {
 
 // hasEffect reports whether the holds in a topic can keep messages. extends is the result of Service.extends.
 func (s *Service) hasEffect(t *topic.Config, extends bool) bool {
-	return !keptOutsideLog(t) && (s.mayRefuse(t.TopicName) || (extends && hasDefaultRetention(t)))
+	return !keptOutsideLog(t) && (s.mayRefuse(t.TopicName) || (extends && s.mayOutlast(t)))
 }
 
 // faultPercent is the value of protocol.LogHold.Percent from which a hold is a fault of its group.

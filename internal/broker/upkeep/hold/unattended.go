@@ -78,11 +78,10 @@ func (s *Service) searchUnattended(ctx context.Context, last *unattended) *unatt
 		next.sifted = last.sifted
 	}
 	s.d.Topics.Each(func(name string, t *topic.Config) bool {
-		_, hasLetters := ownerOfLetters(name)
-		if sifts && !hasLetters && len(s.Unread(t)) > 0 {
+		if sifts && !keepsLetters(name) && len(s.Unread(t)) > 0 {
 			next.unread[name] = true
 		}
-		if hasLetters || next.unread[name] {
+		if protocol.IsDeadLetterTopic(name) || next.unread[name] {
 			next.list = append(next.list, s.unattendedIn(ctx, t, next.leftAt)...)
 		}
 		return ctx.Err() == nil

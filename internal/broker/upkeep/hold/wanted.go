@@ -19,9 +19,10 @@ import (
 
 // Want is the range of wanted messages in a queue.
 //
-// Its firm part is unread by a group that is not gone. Its optional part has dead letters, the messages of a long
-// retention, and expired messages that such a group has not read. Its spare part has what only the behaviour of clients
-// marks as unwanted, and the messages of a topic without groups.
+// Its firm part is unread by a group that is not abandoned, or never expires. Its optional part has dead letters and the
+// messages of a long retention. It also has what such a group has not read, if that has expired or is older than the
+// group's return. Its spare part has what only the behaviour of clients marks as unwanted, the messages of a topic
+// without groups, and the consumed ones of an assumed retention.
 type Want struct {
 	Queue store.QueueName
 	Topic string // is the topic of the queue, or the parent topic of a lite topic
@@ -29,6 +30,8 @@ type Want struct {
 	diskshare.Parts
 	// Whole is true if consumed messages are wanted too, because the topic has a long retention time.
 	Whole bool
+	// unread is the first offset that would be wanted without that time. It is set if Whole is.
+	unread int64
 }
 
 // Wanted returns the wanted messages of all queues at a time. hasSegments has the topics whose messages have moved
@@ -72,7 +75,7 @@ func (s *Service) wanted(
 			if t.MessageType == topic.Lite && liteQueues == nil {
 				liteQueues = s.liteQueues()
 			}
-			s.addWholeQueues(found, name, liteQueues[name], whole)
+			s.addWholeQueues(found, t, liteQueues[name], whole)
 		} else if hasSegments[name] {
 			s.addHiddenQueues(found, t)
 		}
@@ -138,13 +141,14 @@ func (s *Service) wantsOf(in *topicHolds) map[store.QueueName]*Want {
 		if h.State == protocol.HoldAbandoned {
 			continue
 		}
-		firm := s.isFirm(h)
 		for _, span := range h.spans {
 			w := s.wantOf(found, h.Topic, span.Queue)
 			w.Held = min(w.Held, span.From)
-			if firm {
-				w.Firm = min(w.Firm, span.From)
-			}
+			w.Undecided = w.Undecided || (h.undecided && s.mayRefuse(h.Topic))
+		}
+		for _, span := range h.firm {
+			w := found[span.Queue]
+			w.Firm = min(w.Firm, span.From)
 		}
 	}
 	return found
@@ -159,9 +163,12 @@ func (s *Service) wantOf(found map[store.QueueName]*Want, topic string, q store.
 	return found[q]
 }
 
-// addWholeQueues adds all messages of a topic and of its lite topics to found. They are optional with a long
-// retention time. Otherwise they are spare, and also unclaimed unless a group has begun to read them.
-func (s *Service) addWholeQueues(found map[store.QueueName]*Want, topic string, queues []store.QueueName, longRetention bool) {
+// addWholeQueues adds all messages of a topic and of its lite topics to found. They are optional with a long retention
+// time that somebody has chosen, and firm with an endless one. Otherwise they are spare. Without a long time, they are also
+// unclaimed unless a group has begun to read them.
+func (s *Service) addWholeQueues(found map[store.QueueName]*Want, t *topic.Config, queues []store.QueueName, longRetention bool) {
+	topic := t.TopicName
+	endless := longRetention && s.IsEndless(topic)
 	unclaimed := !longRetention && len(found) == 0
 	st := s.parts.Load().Store
 	for _, id := range st.QueueIDs(topic) {
@@ -170,11 +177,18 @@ func (s *Service) addWholeQueues(found map[store.QueueName]*Want, topic string, 
 	for _, q := range queues {
 		w := s.wantOf(found, topic, q)
 		first, _ := st.QueueRange(q.Topic, q.QueueID)
+		if longRetention {
+			w.unread = w.From
+		}
 		w.From = min(w.From, first)
 		w.Whole = longRetention
 		w.Unclaimed = unclaimed
-		if longRetention {
+		if longRetention && !t.ReservedAssumed {
 			w.Held = w.From
+		}
+		w.Endless = endless
+		if endless {
+			w.Firm = w.From
 		}
 	}
 }
@@ -202,12 +216,12 @@ func (s *Service) limitByAge(ctx context.Context, w *Want, t *topic.Config, now 
 	}
 	w.Firm = max(w.Firm, w.Unexpired)
 	kept := s.unreadTime()
-	if w.Unexpired == w.From || kept <= reserved || !hasDefaultRetention(t) || w.Unclaimed {
+	if w.Unexpired == w.From || kept <= reserved || !s.mayOutlast(t) || w.Unclaimed {
 		w.From = w.Unexpired
 		return nil
 	}
 	w.From, err = s.firstAfter(ctx, w, now.Add(-kept))
-	w.From = min(w.From, w.Unexpired)
+	w.From = min(max(w.From, w.unread), w.Unexpired)
 	return err
 }
 

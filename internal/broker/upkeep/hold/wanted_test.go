@@ -45,6 +45,21 @@ func TestWantedMessagesBySettings(t *testing.T) {
 		"a longer time of the topic": {
 			arrange: func(m *master) { m.PutTopic("orders", 1, 1, "reserve.time=1") }, wanted: "orders 0 0 1 8", wantsFile: "false",
 		},
+		"a topic that never expires": {
+			arrange: func(m *master) { m.PutTopic("orders", 1, 1, "reserve.time=1073741824") }, wanted: "orders 0 0 0 8", wantsFile: "false",
+		},
+		"a longer time of the topic that nobody has chosen": {
+			arrange: func(m *master) { m.PutTopic("orders", 1, 1, "reserve.time=1", "reserve.assumed=1") },
+			wanted:  "orders 0 0 1 8 spare below 1", wantsFile: "true",
+		},
+		"that time has passed": {
+			arrange: func(m *master) {
+				m.configure(func() { m.config.UnreadReserved = 3 * time.Hour })
+				m.PutTopic("orders", 1, 1, "reserve.time=1", "reserve.assumed=1")
+				m.Pass(time.Hour - time.Minute)
+			},
+			wanted: "orders 1 5 5 8", wantsFile: "true",
+		},
 		"a shorter time of the topic": {
 			arrange: func(m *master) {
 				m.configure(func() { m.config.Reserved = 2 * time.Hour })
@@ -165,6 +180,18 @@ func TestDeadLettersAreOptional(t *testing.T) {
 		c.Expired([]store.Removal{{Topic: letters, To: 1}}, store.CauseDisk)
 		c.Cleaned()
 		m.WantLog()
+	})
+}
+
+func TestGivenUpTransactionsAreKeptLikeDeadLetters(t *testing.T) {
+	t.Parallel()
+	withMaster(t, "one of three was resent, and all have expired", func(m *master) {
+		m.PutTopic(protocol.TopicTransCheckMax, 1, 1)
+		m.Send(protocol.TopicTransCheckMax, 0, 3)
+		m.resent.Ranges = []protocol.ResentRange{{First: 0, End: 1}}
+		m.Pass(reserved + time.Second)
+		m.Want("wanted", m.wanted(), protocol.TopicTransCheckMax+" 1 3 3 3")
+		m.Want("needed by", m.needs(), "")
 	})
 }
 

@@ -113,12 +113,13 @@ func (l Limits) below(old Limits) (lowered []protocol.LoweredLimit) {
 func hoursText(d time.Duration) string { return textvalue.FormatHours(int64(d / time.Hour)) }
 
 // limitAttributes are the attributes of a topic that can lower a limit.
-var limitAttributes = []string{attr.ReserveTime, attr.LocalTime, attr.LiteExpiration}
+var limitAttributes = []string{attr.ReserveTime, attr.ReserveAssumed, attr.LocalTime, attr.LiteExpiration}
 
 // topicLimits holds what the settings of a topic say about the removal of its messages.
 type topicLimits struct {
 	own       time.Duration // is the topic's retention time, or 0
 	idle      time.Duration // is the time after which an idle lite topic is deleted, or forever
+	assumed   bool          // is true if nobody has chosen own
 	tiered    bool
 	compacted bool
 	readable  int32 // is the number of queues for reading
@@ -140,6 +141,7 @@ func limitsOf(c *protocol.TopicConfig) topicLimits {
 	l := topicLimits{
 		own:       time.Duration(max(number(attr.ReserveTime), 0)) * time.Hour,
 		idle:      forever,
+		assumed:   attr.IsAssumed(c.Attributes),
 		tiered:    number(attr.LocalTime) >= 0,
 		compacted: protocol.IsCompacted(c.Attributes),
 		readable:  c.ReadQueueNums,
@@ -155,6 +157,8 @@ func (t topicLimits) time(broker Limits) time.Duration {
 	switch {
 	case t.compacted: // the last value of each key stays
 		return forever
+	case t.assumed && !t.tiered && broker.Disk.HoldUnread:
+		return max(t.own, broker.Time)
 	case t.own > 0:
 		return t.own
 	case t.tiered:

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/readers"
+	"github.com/goddard-mq/goddard/internal/broker/state/learnt"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -30,11 +31,12 @@ type Deps struct {
 	Root    string // is the root directory of the store
 	Clock   store.Clock
 	Readers *readers.List
+	Learnt  *learnt.Table
 	// Resends returns which dead letters of a topic were resent.
 	Resends func(topic string) protocol.Resends
 }
 
-// Ledger holds the recent losses of a broker. It is safe for concurrent use. A nil Ledger ignores Add and Record.
+// Ledger holds the recent losses of a broker. It is safe for concurrent use. A nil Ledger ignores Add, Record and GaveUp.
 type Ledger struct {
 	d    Deps
 	wake chan struct{} // tells Run that damaged has grown
@@ -45,11 +47,13 @@ type Ledger struct {
 	entries []protocol.Lost
 	unsaved bool
 	damaged []damagedPart
+	// givenUp has the offset from which each queue's messages were given up in the present round of cleaning.
+	givenUp map[store.QueueName]int64
 }
 
 // Open reads the losses of earlier runs. A file that cannot be read does not stop the broker.
 func Open(d Deps) *Ledger {
-	l := &Ledger{d: d, wake: make(chan struct{}, 1)}
+	l := &Ledger{d: d, wake: make(chan struct{}, 1), givenUp: map[store.QueueName]int64{}}
 	_, err := statefile.Load(d.FS, l.path(), func(content []byte) error {
 		l.entries = nil
 		return javajson.Unmarshal(content, &l.entries)

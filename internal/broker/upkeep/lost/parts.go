@@ -9,15 +9,17 @@ import (
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/broker/table/stats"
+	"github.com/goddard-mq/goddard/internal/broker/table/topic"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/hold"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Part is a part of a queue whose messages have not expired, and can no longer be read.
+// Part is a part of a queue whose messages can no longer be read.
 type Part struct {
 	store.Removal
-	// Firm is the first offset that groups have held firmly. Their backlogs below it were optional or abandoned. If
-	// all were, Firm is To or higher.
+	// Firm is the first offset that groups have held firmly. Below it, the messages of an abandoned group are no
+	// loss, and neither are those that a group has pulled. If none was firm, Firm is To or higher.
 	Firm int64
 	// Whole is true if the messages were kept for the long retention time of their topic.
 	Whole bool
@@ -37,8 +39,13 @@ func (l *Ledger) Record(cause protocol.LostBy, parts ...Part) {
 
 func (l *Ledger) record(cause protocol.LostBy, p Part) {
 	loss := protocol.Lost{Topic: stats.CountedAs(p.Topic), Cause: cause, Messages: p.To - p.From}
-	if group, ok := strings.CutPrefix(p.Topic, protocol.DeadLetterPrefix); ok {
-		loss.Group = group
+	if group, ok := strings.CutPrefix(p.Topic, protocol.DeadLetterPrefix); ok || p.Topic == protocol.TopicTransCheckMax {
+		if cause == protocol.LostByExpiry { // Somebody has set a time for them, and no consumer waits.
+			return
+		}
+		if ok {
+			loss.Group = group
+		}
 		for _, r := range l.d.Resends(p.Topic).Ranges {
 			if r.QueueID == p.QueueID {
 				loss.Messages -= max(min(r.End, p.To)-max(r.First, p.From), 0)
@@ -47,14 +54,16 @@ func (l *Ledger) record(cause protocol.LostBy, p Part) {
 		l.add(loss)
 		return
 	}
+	t := l.d.Readers.Topics.Get(loss.Topic)
+	chosen := p.Whole && (t == nil || !t.ReservedAssumed)
 	// Damage needs a person even if no group is known to wait, because the messages were kept for some reason.
-	if named := l.recordGroups(loss, p); p.Whole || (cause == protocol.LostByDamage && !named) {
+	if named := l.recordGroups(loss, p, t); chosen || (cause == protocol.LostByDamage && !named) {
 		l.add(loss)
 	}
 }
 
-// recordGroups records what each group has lost in a part, and reports whether some group has.
-func (l *Ledger) recordGroups(loss protocol.Lost, p Part) (named bool) {
+// recordGroups records what each group has lost in a part, and reports whether some group has. t may be nil.
+func (l *Ledger) recordGroups(loss protocol.Lost, p Part, t *topic.Config) (named bool) {
 	r := l.d.Readers
 	for _, group := range r.GroupsWithOffsets(p.Topic) {
 		settings := r.Groups.Get(group)
@@ -63,9 +72,16 @@ func (l *Ledger) recordGroups(loss protocol.Lost, p Part) (named bool) {
 		}
 		next, hasOffset := r.Next(p.Topic, group, p.QueueID)
 		loss.Group = group
-		loss.Messages = p.To - max(p.From, p.Firm, next)
+		expired := loss.Cause == protocol.LostByExpiry
+		passed, _ := r.Offsets.Pulled(p.Topic, group, p.QueueID) // Its filter may have rejected these.
+		if !expired && hold.Abandoned(l.d.Learnt, group, loss.Topic) {
+			passed = p.Firm
+		}
+		loss.Messages = p.To - max(p.From, next, min(passed, p.Firm))
 		// A group that retention has overtaken before, and that nobody runs, would otherwise have a finding for good.
-		if hasOffset && next < p.From && loss.Cause != protocol.LostByDamage && r.Clients.Consumers(group) == nil {
+		overtaken := (hasOffset || expired) && next < p.From
+		runs := r.Clients.Consumers(group) != nil && (t == nil || r.Subscribes(group, t))
+		if overtaken && !runs && loss.Cause != protocol.LostByDamage {
 			l.complete(loss)
 			continue
 		}
@@ -85,6 +101,42 @@ func Cause(why store.Cause) (protocol.LostBy, bool) {
 		return protocol.LostBySize, true
 	}
 	return "", false
+}
+
+// GaveUp notes that Record gets the losses of a queue from an offset on, until the round of cleaning ends.
+func (l *Ledger) GaveUp(q store.QueueName, from int64) {
+	if l == nil {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if earlier, found := l.givenUp[q]; !found || from < earlier {
+		l.givenUp[q] = from
+	}
+}
+
+// Cleaned is called at the end of a round of cleaning. It may block.
+func (l *Ledger) Cleaned() {
+	l.mu.Lock()
+	clear(l.givenUp)
+	l.mu.Unlock()
+	l.Save()
+}
+
+// Expired records the unread messages among those that have expired. It leaves out what was given up. It may block.
+func (l *Ledger) Expired(removals []store.Removal) {
+	var parts []Part
+	l.mu.Lock()
+	for _, r := range removals {
+		if from, found := l.givenUp[store.QueueName{Topic: r.Topic, QueueID: r.QueueID}]; found {
+			r.To = min(r.To, from)
+		}
+		if name := stats.CountedAs(r.Topic); r.From < r.To && !protocol.IsLMQ(name) && l.d.Readers.Topics.Exists(name) {
+			parts = append(parts, Part{Removal: r, Firm: r.To})
+		}
+	}
+	l.mu.Unlock()
+	l.Record(protocol.LostByExpiry, parts...)
 }
 
 // RemovedFromLog records the losses in a log file that retention has removed without moving any of its messages. It may block.

@@ -40,7 +40,8 @@
 // # Freeing space
 //
 // In each round of cleaning, the master shortens the ranges to what is still wanted and has room (plan.go). It saves
-// the offsets first, so no crash takes back the commit for which a message has gone.
+// the offsets first, so no crash takes back the commit for which a message has gone. Stale messages also go when a replica
+// or a mirror asks for room (stale.go).
 //
 // Each broker then removes the segments that no range needs, rewrites those of which less than half is needed, and joins
 // small ones (rewrite.go). While space is short, it rewrites sooner. It saves the catalog first, so a start never finds a

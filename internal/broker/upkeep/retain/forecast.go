@@ -18,16 +18,30 @@ import (
 type DiskRules struct {
 	HoldUnread    bool // is false if all backlogs are optional
 	CleanForcibly bool
+	CleanPercent  int // is the usage above which unexpired log files are removed
 	RefusePercent int // is the usage above which all sends are refused
+}
+
+// RulesOf returns the rules that follow from some settings.
+func RulesOf(c *store.RetentionConfig) DiskRules {
+	_, clean, refuse := c.DiskLevels()
+	return DiskRules{HoldUnread: c.HoldUnread, CleanForcibly: c.CleanForcibly, CleanPercent: clean, RefusePercent: refuse}
 }
 
 // Stricter reports whether r can remove messages that old keeps.
 func (r DiskRules) Stricter(old DiskRules) bool {
-	return (old.HoldUnread && !r.HoldUnread) || (r.CleanForcibly && !old.CleanForcibly) || r.RefusePercent < old.RefusePercent
+	cleansEarlier := r.CleanForcibly && (!old.CleanForcibly || r.CleanPercent < old.CleanPercent)
+	return (old.HoldUnread && !r.HoldUnread) || cleansEarlier || r.RefusePercent < old.RefusePercent
 }
 
-// Percent returns the usage of the disk from which optional messages are removed.
-func (r DiskRules) Percent() int { return r.RefusePercent * 5 / 6 }
+// Percent returns the usage of the disk from which wanted messages are removed.
+func (r DiskRules) Percent() int {
+	optional := r.RefusePercent * 5 / 6
+	if r.CleanForcibly {
+		return min(optional, r.CleanPercent-staleMargin)
+	}
+	return optional
+}
 
 // Forecast says from which offset on the wanted messages of each queue would outlive the log.
 type Forecast struct {
@@ -59,6 +73,7 @@ func (s *Segments) Forecast(ctx context.Context, now time.Time, bytes int64, rul
 	if !rules.HoldUnread {
 		p.withoutHolds()
 	}
+	p.sizes.GiveUpStale(s.shortage(p.round, rules, bytes))
 	if at, err := s.place(); err == nil {
 		claims := s.d.Disks.With(s.d.Root, s.claim(p.round, &at, p.sizes.Backlogs()))
 		p.sizes.FitDisk(diskshare.Judge(claims, at.log, rules.RefusePercent, false).Shares, rules.CleanForcibly)

@@ -45,6 +45,7 @@ func (s *Segments) newPlan(ctx context.Context, round *retention.Round) (*plan, 
 	cfg := &s.d.Config().Retention
 	verdict := s.judge(round, p.sizes.Backlogs())
 	p.sizes.FitDisk(verdict.Shares, cfg.CleanForcibly)
+	p.giveUpStale()
 	p.fitSizeLimit(cfg.ReservedBytes)
 	s.rounds.urgent = p.isUrgent(verdict)
 	return p, nil
@@ -87,9 +88,14 @@ func (p *plan) isUrgent(v *diskshare.Verdict) bool {
 	if len(v.Refused) > 0 && p.sizes.FirmInLog() > v.Limit/urgentShare {
 		return true
 	}
+	return p.lackForMoves() > 0
+}
+
+// lackForMoves returns by how many bytes the disk would get too full while the wanted messages leave the log, or 0.
+func (p *plan) lackForMoves() int64 {
 	begin, end := p.st.LogRange()
 	growth := p.sizes.Growth(begin, end, p.s.fileBytes)
-	return growth > 0 && growth > p.s.rounds.headroom
+	return min(growth, max(growth-p.s.rounds.headroom, 0))
 }
 
 // fitSizeLimit gives up messages while the store exceeds a value of fileReservedBytes. The log needs two files of that size.
@@ -297,10 +303,10 @@ func (p *plan) apply(ctx context.Context, changed []Range) error {
 			removals[why] = append(removals[why], store.Removal{Topic: r.Topic, QueueID: r.Queue, From: before[i], To: low})
 		}
 	}
+	p.reportGivenUp(func(q planned) span { return removed[q.name] })
 	for why, list := range removals {
 		p.round.Removed(list, why)
 	}
-	p.reportGivenUp(func(q planned) span { return removed[q.name] })
 	return nil
 }
 
@@ -331,6 +337,7 @@ func (p *plan) reportGivenUp(removed func(planned) span) {
 		if part.from >= part.to {
 			continue
 		}
+		p.s.d.Lost.GaveUp(q.name, part.from)
 		counts[q.Topic] += part.to - part.from
 		causes[q.Topic] = q.Cause
 		if from := max(part.from, q.Held); from < part.to {

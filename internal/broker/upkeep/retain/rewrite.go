@@ -128,12 +128,12 @@ func (s *Segments) freeSpace(ctx context.Context, round *retention.Round) error 
 // shortSpace returns the size limit or the size of the disk, if the store is about to exceed it, and otherwise 0.
 func (s *Segments) shortSpace(round *retention.Round) int64 {
 	cfg := &s.d.Config().Retention
-	if s.exceeds(round, cfg.ReservedBytes) {
+	if cfg.ReservedBytes > 0 && s.exceeds(round, max(cfg.ReservedBytes-s.fileBytes, 1)) {
 		return cfg.ReservedBytes
 	}
 	st := s.store.Load()
 	_, clean, _ := cfg.DiskLevels()
-	if disk := st.LogDisk(); disk != nil && st.UsedPercent() >= clean {
+	if disk := st.LogDisk(); disk != nil && st.UsedPercent() >= clean-staleMargin {
 		return disk.Total
 	}
 	return 0

@@ -76,6 +76,8 @@ type Segments struct {
 	shared    atomic.Int64 // is the result of SharedBytes
 	sizes     logSizes
 	stats     stats
+	// askedBytes is the most room that a replica or a mirror has asked for since the last plan.
+	askedBytes atomic.Int64
 
 	leads atomic.Bool
 	// master is the broker from which a slave fetches. It is nil until the slave has the catalog and the log of that master.

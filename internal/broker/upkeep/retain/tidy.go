@@ -30,6 +30,10 @@ type rounds struct {
 	crowded, urgent bool
 	// headroom is this broker's share of the free space below the level at which the disk is cleaned.
 	headroom int64
+	// otherBytes is the used space of the log's disk that no broker of this process can free.
+	otherBytes int64
+	// askedAt is when a replica has last checked whether it must ask its master for room.
+	askedAt time.Time
 	// turnAt is the place for which this broker has the turn to copy a log file, or nil.
 	turnAt     *place
 	logRemoved bool // is true if a log file may have gone since the last search for holes
@@ -77,6 +81,7 @@ func (s *Segments) Tidy(ctx context.Context, round *retention.Round) {
 		s.shorten(ctx, round)
 	} else {
 		s.judge(round, s.recordedBacklogs())
+		s.askForRoom(ctx, round)
 	}
 	err := s.freeSpace(ctx, round)
 	if err == nil && s.inUse() && (s.leads.Load() || s.master.Load() != nil) {
@@ -140,6 +145,7 @@ func (s *Segments) judge(round *retention.Round, backlogs []diskshare.Backlog) *
 		all.Bytes += c.Bytes
 		all.Segments += c.Segments
 	}
+	s.rounds.otherBytes = at.log.Total - at.log.Free - all.Bytes
 	s.shared.Store(0)
 	if all.Segments > 0 {
 		s.shared.Store(all.Bytes - claim.Bytes + claim.Segments)
@@ -185,7 +191,7 @@ func (s *Segments) smallestDisk(round *retention.Round, own vfs.Usage, bytes int
 func (s *Segments) reportRefusals(before, now *diskshare.Verdict) {
 	for _, topic := range slices.Sorted(maps.Keys(now.Refused)) {
 		if _, known := before.Refused[topic]; !known {
-			s.d.Logger.Error("sends to a topic are refused, because its unread messages fill the disk",
+			s.d.Logger.Error("sends to a topic are refused, because the messages that it must keep fill the disk",
 				"topic", topic, "bytes", now.Refused[topic], events.Health.Attr())
 		}
 	}

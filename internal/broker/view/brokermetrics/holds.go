@@ -50,7 +50,7 @@ func (src *Sources) segmentMetrics() prometheus.Collector {
 	damaged := s.describe("goddard_broker_segment_damaged_blocks_total", "Blocks of segments that could not be read.")
 	incomplete := s.describe("goddard_broker_segment_incomplete_queues", "Queues of which this broker lacks moved messages.")
 	refused := s.describe("goddard_broker_topic_refused",
-		"1 while the master refuses sends to a topic, because its unread messages fill the disk. Absent otherwise.", "topic")
+		"1 while the master refuses sends to a topic, because the messages that it must keep fill the disk. Absent otherwise.", "topic")
 	s.collect = func(out chan<- prometheus.Metric) {
 		status := src.Tier.Segments.Status()
 		out <- gaugeOf(files, status.Files)

@@ -51,8 +51,13 @@ func (p *TopicPage) OwnRetention() string {
 	return topicadmin.DefaultRetention
 }
 
-// UnreadTime returns UnreadHours with a unit, such as 14d.
-func (s topicSettings) UnreadTime() string { return textvalue.FormatHours(s.UnreadHours) }
+// UnreadTime returns UnreadHours with a unit, such as 14d. It returns "" if unread messages have no deadline of their own.
+func (s topicSettings) UnreadTime() string {
+	if s.UnreadHours == 0 || s.UnreadHours >= protocol.NoDeadline {
+		return ""
+	}
+	return textvalue.FormatHours(s.UnreadHours)
+}
 
 // holdRow is a hold of the log at one broker.
 type holdRow struct {

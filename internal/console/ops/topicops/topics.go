@@ -152,7 +152,7 @@ type TopicPage struct {
 	Dedup      []DedupRow        `json:"deduplication,omitempty" doc:"deduplication window at each broker; absent if the topic has no window"`
 	Holds      []holdRow         `json:"holds,omitempty" doc:"groups whose unread messages of the topic retention keeps; absent if there are none"`
 	Growth     *growthRow        `json:"growth,omitempty" doc:"latest growth of an ordered topic; absent if its queues were never multiplied"`
-	RefusedAt  []string          `json:"refusedAt,omitempty" doc:"brokers that refuse sends to the topic, because its unread messages fill the disk"`
+	RefusedAt  []string          `json:"refusedAt,omitempty" doc:"brokers that refuse sends to the topic, because the messages that it must keep fill the disk"`
 
 	Page  int `json:"-"` // of QueueRows
 	Pages int `json:"-"`
@@ -190,7 +190,7 @@ type topicSettings struct {
 	Order  bool   `json:"ordered" doc:"true if the topic is marked as ordered, as by goddard topic create --order"`
 
 	Retention   topicadmin.Retention `json:"retention" doc:"how long this broker keeps the messages of the topic"`
-	UnreadHours int64                `json:"unreadHours,omitempty" doc:"age in hours up to which unread messages stay while the disk has space; absent if they expire like the others"`
+	UnreadHours int64                `json:"unreadHours,omitempty" doc:"age in hours up to which unread messages stay while the disk has space; 876000 if they have no deadline; absent if they expire like the others"`
 }
 
 // Access returns the access to the topic, "" if it differs between brokers.
