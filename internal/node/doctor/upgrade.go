@@ -27,7 +27,7 @@ func (d *diagnosis) checkUpgrade(ctx context.Context) {
 		return
 	}
 	defer func() { _ = a.Close() }()
-	nodes, _ := clusteradmin.NodeInfos(ctx, a, admin.Target{Cluster: d.cfg.Broker.Identity.Cluster})
+	nodes, _ := clusteradmin.ExtendedNodeInfos(ctx, a, admin.Target{Cluster: d.cfg.Broker.Identity.Cluster})
 	older := false
 	for _, n := range nodes {
 		format := int(n.Number(protocol.FormatKey))
