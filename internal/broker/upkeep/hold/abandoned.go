@@ -55,7 +55,7 @@ func (all *sightings) note(key learnt.Key) {
 func (all *sightings) since(key learnt.Key, began time.Time) (time.Duration, bool) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if at := all.last[key]; at.After(began) {
+	if at := all.last[key]; !at.Before(began) {
 		return time.Since(at), true
 	}
 	return time.Since(began), false
