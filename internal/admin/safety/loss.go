@@ -122,7 +122,7 @@ func (c *Costs) With(known Warnings) Warnings {
 				"topic %s: a lite topic is deleted after %s without a new message, whether or not it was consumed",
 				l.Topic, l.To)})
 		case l.Limit == protocol.LimitTime && all.First(Retention) == nil:
-			all = append(all, Warning{Retention, Say("brokers delete messages that are older than %s, whether or not they were consumed", l.To)})
+			all = append(all, Warning{Retention, Say("brokers delete even unread messages that are older than %s", l.To)})
 		}
 	}
 	return slices.Concat(all, c.backlogs(), c.differentFilters())

@@ -49,6 +49,7 @@ type SettingsReview struct {
 type reviewed struct {
 	admin.Node
 	protocol.SettingsPreview
+	answered  bool // The broker has listed each of the settings that it has.
 	noPreview bool // The broker does not know the request. Only Old and New are set, and only for outageKeys.
 }
 
@@ -74,7 +75,7 @@ func ReviewSettings(ctx context.Context, a *admin.Conn, t admin.Target, q protoc
 		if err != nil {
 			return r.withoutPreview(n, admin.IsCode(err, protocol.RequestCodeNotSupported)), nil
 		}
-		return reviewed{Node: n, SettingsPreview: *preview}, nil
+		return reviewed{Node: n, SettingsPreview: *preview, answered: true}, nil
 	})
 	return r
 }
@@ -170,6 +171,13 @@ func (r *SettingsReview) effects(key string) (all Warnings) {
 		}
 	}
 	_, isSet := r.query.Set[key]
+	mayHave := func(b reviewed) bool {
+		_, known := b.Settings[key]
+		return known || !b.answered
+	}
+	if len(r.brokers) > 0 && !slices.ContainsFunc(r.brokers, mayHave) {
+		return Warnings{{Setting, Say("brokers have no setting %s", key)}}
+	}
 	add(Setting, func(s protocol.SettingPreview) bool { return isSet && s.Unused != "" },
 		func(at string, s protocol.SettingPreview) Text { return Say("at %s, %s %s", at, key, s.Unused) })
 	add(Setting, func(s protocol.SettingPreview) bool { return s.Pinned != nil && *s.Pinned != s.New },

@@ -99,7 +99,7 @@ func ParseRetention(text string) (hours int64, err error) {
 	}
 	hours, err = textvalue.Int(attr.WithoutUnit(attr.ReserveTime, text), 64)
 	if err != nil || hours < 1 {
-		return 0, errors.New("want a whole number of hours from 1h, such as 36h or 7d, or the word default")
+		return 0, errors.New("want a whole number of hours from 1h, such as 36h or 7d, or the word default; 36500d never expires")
 	}
 	if _, err := textvalue.Int(text, 64); err == nil {
 		return 0, fmt.Errorf("the unit is missing: write %dh for hours, or %[1]dd for days", hours)

@@ -29,6 +29,10 @@ func (c *Config) Unused() map[string]string {
 	when(c.Metrics.Exporter == "LOG", "has no effect: metrics are served below /metrics of --http-listen", "metricsExporterType")
 	when(c.Metrics.Exporter != "OTLP_GRPC", "has no effect without metricsExporterType=OTLP_GRPC",
 		"metricsGrpcExporterTarget", "metricsGrpcExporterHeader", "metricGrpcExporterIntervalInMills", "metricGrpcExporterTimeOutInMills")
+	kept, usual := &c.Store.Retention, holdingStore().Retention
+	hasDeadline := kept.UnreadReserved != usual.UnreadReserved && kept.UnreadReserved > kept.Reserved
+	when(hasDeadline && kept.Reserved != usual.Reserved, "has no effect: unread messages expire after fileReservedTime, which is set",
+		"unreadReservedTime")
 	period := c.Names.UsedPeriod()
 	when(period != c.Names.Period, fmt.Sprintf("is out of range: %d is used, as in RocketMQ", period/time.Millisecond), "registerNameServerPeriod")
 	return unused

@@ -62,6 +62,10 @@ func (h *SettingsHandler) Preview(x *remoting.Exchange) (*remoting.Command, erro
 		if _, known := old[key]; !known {
 			continue
 		}
+		refusal := CheckSetting(h.Config, key)
+		if refusal != nil {
+			unused[key] = "cannot be changed by a request: change it in the configuration file"
+		}
 		_, isShared := shared[key]
 		stored := running.Identity.AsMapped(config.Property{Key: key}).Key
 		preview.Settings[key] = protocol.SettingPreview{
@@ -69,7 +73,7 @@ func (h *SettingsHandler) Preview(x *remoting.Exchange) (*remoting.Command, erro
 			New:       next[key],
 			Invalid:   invalid[key],
 			Unused:    unused[key],
-			Restart:   h.needsRestart(stored, trial),
+			Restart:   refusal == nil && h.needsRestart(stored, trial),
 			Requested: slices.Contains(requested, key),
 			Pinned:    pinned[key],
 			Shared:    isShared,
