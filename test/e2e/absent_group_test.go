@@ -92,8 +92,8 @@ func testCommandsWhileNoBrokerOfAGroupRuns(t *testing.T) {
 	if status, body := c.consoleOf(running, "DELETE", "/topics/unwanted?confirm=yes"); status/100 != 2 || strings.Contains(body, "again") {
 		t.Errorf("a recorded deletion in the console: %d %s", status, body)
 	}
-	// The absent group cannot count what a shorter time removes, so that needs an answer.
-	for _, input := range []string{`{"retention":"30d"}`, `{"retention":"default","confirm":"yes"}`} {
+	// The absent group cannot count what a shorter time removes, so that needs an answer. For unread messages, each time is shorter.
+	for _, input := range []string{`{"retention":"30d","confirm":"yes"}`, `{"retention":"default","confirm":"yes"}`} {
 		status, body := c.sendToConsole(running, "PUT", "/topics/everywhere", input)
 		if status != 200 || !strings.Contains(body, "retentiontimeatbroker-b") {
 			t.Errorf("the console gets %s: %d %s", input, status, body)

@@ -55,7 +55,8 @@ func startOnCall(t *testing.T) *onCall {
 		t.Fatal(err)
 	}
 	sent := sdkSend(t, producer, &client.Message{Topic: "orders", Keys: []string{"order-4711"}, Body: []byte("blocking")})
-	c.placeholders = strings.NewReplacer(" ID ", " "+sent.ID+" ", "/var/lib/goddard", s.data, " --watch", "")
+	c.placeholders = strings.NewReplacer(" ID ", " "+sent.ID+" ", " BROKER ", " laptop ", " TOPIC ", " orders ",
+		"/var/lib/goddard", s.data, " --watch", "")
 	return c
 }
 

@@ -23,14 +23,15 @@ func TestOutcomesAreRecorded(t *testing.T) {
 	} {
 		g.do(line)
 	}
-	g.expect(g.admin, "config set maxMessageSize=0", false, "maxMessageSize")
+	// The plan would catch an invalid value, so the test takes a setting that only the broker refuses.
+	g.expect(g.admin, "config set mappedFileSizeCommitLog=1048576", false, "mappedFileSizeCommitLog")
 	if status := g.http("admin", g.password(), "/topics", `{"name":"returns"}`); status != http.StatusOK {
 		t.Fatalf("the console creates no topic: status %d", status)
 	}
 	for line, parts := range map[string][]string{
-		"cluster events -o json":       {`"unread":"orders=2"`, `"unread":"billing=2"`, `"timed":"1"`},
-		"audit maxMessageSize -o json": {`"error":`},
-		"audit returns -o json":        {`"onBehalfOf":"admin"`},
+		"cluster events -o json":                {`"unread":"orders=2"`, `"unread":"billing=2"`, `"timed":"1"`},
+		"audit mappedFileSizeCommitLog -o json": {`"error":`},
+		"audit returns -o json":                 {`"onBehalfOf":"admin"`},
 	} {
 		testrun.Eventually(t, line+" shows "+strings.Join(parts, " and "), func() bool {
 			_, text := g.as(g.admin, line)

@@ -306,6 +306,10 @@ var cases = []tableCase{{
 	kept:   shows("true", readsInOrder),
 	gone:   shows("false", readsInOrder),
 }, {
+	table: "limits in force", stateless: "they are a learnt fact, and each broker's own file",
+}, {
+	table: "given-up transactions", stateless: "they are messages, and their marks are those of resent dead letters",
+}, {
 	table: "groups that read in order", stateless: "they are learnt facts",
 }, {
 	table: "closed queues", stateless: "they are an attribute of their topic",

@@ -51,6 +51,7 @@ var rules = []struct {
 		"notes of offsets":                   continues,
 		"history of groups":                  continues,
 		"learnt facts":                       continues,
+		"namespaces of topics":               continues,
 		"retry topics":                       "retries of old and new messages share a queue, and stay",
 		"messages in segments":               "the store hides the old messages, and the master then shortens the ranges",
 		"archived messages of tiered topics": "a late deletion keeps all messages of a tiered topic",
