@@ -196,8 +196,10 @@ func DeleteGroup(ctx context.Context, a *admin.Conn, t admin.Target, group strin
 	}
 	errs := []error{err}
 	var topics []string
-	if !isLane { // the masters delete the retry topic of a lane when its retries have gone to the base
-		topics = append(topics, protocol.RetryTopic(group))
+	// The masters delete the retry topic of a lane when its retries have gone to the base. The name of a light group can be
+	// invalid for a topic, and name servers answer a repeated question for a retry topic even if it does not exist.
+	if retries := protocol.RetryTopic(group); !isLane && protocol.CheckTopic(retries) == nil {
+		topics = append(topics, retries)
 	}
 	dead, err := topicadmin.Spans(ctx, a, t, protocol.DeadLetterTopic(group))
 	switch letters := (DeadLetters{Spans: dead}); {

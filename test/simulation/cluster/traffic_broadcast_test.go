@@ -27,8 +27,7 @@ var _ = register(feature{
 
 var (
 	ruleDeparted = newFeatureRule("departed member", "develop/broadcasting.md",
-		"`goddard topic shrink` and `goddard broker drain` do not wait for a departed member. "+
-			"Remove queues while all members run. Retention does wait for it.")
+		"Retention, `goddard topic shrink` or `goddard broker drain` removes the messages of an expired member.")
 	ruleEarlyRestart = newFeatureRule("restart of a present member", "develop/broadcasting.md",
 		"A client that restarts before its old member has departed begins as a new member.")
 )
@@ -56,6 +55,7 @@ func startBroadcast(w *world, _ *rand.Rand) {
 	t := w.createTopic(settings)
 	toAll := func(c *protocol.SubscriptionGroupConfig) {
 		c.Attributes["+"+protocol.AttrDeliverTo] = protocol.DeliverToAll
+		c.Attributes["+"+protocol.AttrMemberExpiry] = "1m" // A drain and a shrink wait so long for the members that never return.
 	}
 
 	classic, grpc := failSome(7), failSome(5)
