@@ -22,7 +22,7 @@ func (s *Store) assemble() {
 func (s *Store) assembleDispatch() {
 	s.dispatched = &dispatched{saveBytes: maxSaveBytes}
 	s.checkpoints = &checkpointer{
-		config:     s.config,
+		config:     s.cfg.Load,
 		replicated: s.deps.Replicated,
 		logger:     s.deps.Logger,
 		log:        s.log,

@@ -6,6 +6,7 @@ package store
 import (
 	"log/slog"
 	"slices"
+	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
@@ -47,7 +48,7 @@ const scanBack = 16 << 20
 
 // dispatcher adds records that have become readable to their queues, and reports the new messages to the broker.
 type dispatcher struct {
-	cfg         *vsync.Pointer[Config]
+	cfg         *atomic.Pointer[Config]
 	logger      *slog.Logger
 	state       State
 	units       *unitBuilder

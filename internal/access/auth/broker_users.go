@@ -6,7 +6,6 @@ package auth
 import (
 	"sync/atomic"
 
-	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 )
 
@@ -16,7 +15,7 @@ import (
 // One goroutine calls Update. Any goroutine may call the other methods, also on nil.
 type BrokerUsers struct {
 	cfg      Config
-	guards   vsync.Pointer[map[string]*Guard] // has the guards by broker group; the map does not change
+	guards   atomic.Pointer[map[string]*Guard] // has the guards by broker group; the map does not change
 	complete atomic.Bool
 }
 

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -46,12 +47,12 @@ type Config struct {
 type Guard struct {
 	cfg     Config
 	log     *slog.Logger
-	cluster vsync.Pointer[[]byte]
+	cluster atomic.Pointer[[]byte]
 	own     signing.Credentials // the random keys of the user ServerUser
 
-	rules    vsync.Pointer[rules]
-	holders  vsync.Map // maps each Conn with lasting requests to its *holder
-	brokers  vsync.Map // the set of the RetryTopics of this process's brokers
+	rules    atomic.Pointer[rules]
+	holders  sync.Map // maps each Conn with lasting requests to its *holder
+	brokers  sync.Map // the set of the RetryTopics of this process's brokers
 	refusals refusals
 	members  members
 	began    time.Time
@@ -284,6 +285,3 @@ func (g *Guard) Run(ctx context.Context) error {
 		}
 	}
 }
-
-// RefusalCount returns the number of requests that the guard has refused, or would have refused in log-only mode.
-func (g *Guard) RefusalCount() int64 { return g.refused.Load() }

@@ -5,8 +5,6 @@ package commitlog
 
 import (
 	"sync/atomic"
-
-	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // maxChunk is the size of a chunk, unless files are smaller or a record is larger.
@@ -56,7 +54,7 @@ type tail struct {
 	limit int // maximum size of the chunks, bytes
 	list  []tailRef
 	free  []*chunk
-	index vsync.Pointer[[]tailRef]
+	index atomic.Pointer[[]tailRef]
 }
 
 func newTail(bytes, fileSize int64) *tail {

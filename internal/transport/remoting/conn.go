@@ -17,7 +17,6 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/transport/admission"
 	"github.com/goddard-mq/goddard/internal/transport/nowait"
-	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // Conn is a connection on which both sides may send requests.
@@ -49,9 +48,9 @@ type Conn struct {
 	watchdog *watchdog
 	ended    func()
 
-	remote vsync.Pointer[remoteAddr]
+	remote atomic.Pointer[remoteAddr]
 
-	requestEditor vsync.Pointer[func(*Command) *Command] // see SetRequestEditor
+	requestEditor atomic.Pointer[func(*Command) *Command] // see SetRequestEditor
 
 	closedHere atomic.Bool // see ClosedHere
 

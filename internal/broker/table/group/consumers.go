@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/vsync"
@@ -67,7 +68,7 @@ func (c *Consumers) indexOf(clientID string) int {
 // consumerGroup is a group with members. It is removed from the table when the last one leaves.
 type consumerGroup struct {
 	name string
-	view vsync.Pointer[Consumers] // nil before the first member and after the last
+	view atomic.Pointer[Consumers] // nil before the first member and after the last
 
 	mu      vsync.Mutex
 	gone    bool // not in the table any more

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/table/nametable"
@@ -93,7 +94,7 @@ type Table struct {
 	// creationSeqs holds the consumer groups that were created since Open. It maps a group's name to the sequence
 	// number (a uint64) of the journal entry that created the group. Table.Durable uses that number to check whether
 	// the group is on disk yet. Hold mu to change the map.
-	creationSeqs vsync.Map
+	creationSeqs sync.Map
 
 	missing Missing
 }
@@ -114,7 +115,7 @@ func Open(o Options) (*Table, error) {
 		ValidName: nametable.ValidGroup,
 		Encode:    t.encode,
 	})
-	t.View = t.stored.View()
+	t.View = t.stored
 	if err := t.load(); err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ package retain
 // This file measures what wanted messages take. It adds up their real sizes, because a sample can be wrong by any factor.
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -17,8 +18,10 @@ import (
 )
 
 const (
-	// chunkOffsets is the number of queue offsets whose sizes are read and remembered together.
+	// chunkOffsets is the least number of queue offsets whose sizes are read and remembered together.
 	chunkOffsets = 1024
+	// rememberedChunks limits the memory of logSizes to about 8 MB, besides 32 bytes for each further piece of a chunk.
+	rememberedChunks = 100_000
 	// pieceBytes is the size from which a piece takes no further message.
 	pieceBytes = 4 << 20
 	// surveyChunks limits the chunks that Measure reads for a queue.
@@ -84,6 +87,10 @@ func (q logQueue) read(rest span) (pieces []diskshare.Piece, whole bool) {
 type logSizes struct {
 	mu     sync.Mutex
 	chunks map[logQueue]map[int64][]diskshare.Piece // by the first offset of the chunk
+	// count is the number of chunks. Above limit, or rememberedChunks if that is 0, each two are joined.
+	count, limit int
+	// doublings says how often the size of a chunk has doubled.
+	doublings int
 	// parts holds the parts of chunks that this round of cleaning has used, and earlierParts those of the round before. A
 	// backlog that nobody reads has the same parts in each round.
 	parts, earlierParts map[chunkPart][]diskshare.Piece
@@ -99,8 +106,7 @@ type chunkPart struct {
 func (all *logSizes) pieces(q logQueue, whole span, maxChunks int) (pieces []diskshare.Piece) {
 	var bytes int64
 	for from := whole.from; from < whole.to; {
-		chunk := span{from, min(from-from%chunkOffsets+chunkOffsets, whole.to)}
-		found, known := all.get(q, chunk)
+		chunk, found, known := all.get(q, span{from, whole.to})
 		if !known && maxChunks == 0 {
 			average := bytes / (from - whole.from)
 			return append(pieces, diskshare.Piece{From: from, To: whole.to, Bytes: average * (whole.to - from)})
@@ -121,27 +127,32 @@ func (all *logSizes) pieces(q logQueue, whole span, maxChunks int) (pieces []dis
 	return pieces
 }
 
-func (all *logSizes) get(q logQueue, chunk span) ([]diskshare.Piece, bool) {
+func (all *logSizes) chunkSizeLocked() int64 { return chunkOffsets << all.doublings }
+
+// get returns the part of a span that lies in its first chunk, and the pieces of that part if they are known.
+func (all *logSizes) get(q logQueue, rest span) (chunk span, pieces []diskshare.Piece, known bool) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if chunk.to-chunk.from == chunkOffsets {
-		pieces, known := all.chunks[q][chunk.from]
-		return pieces, known
+	size := all.chunkSizeLocked()
+	chunk = span{rest.from, min(rest.from-rest.from%size+size, rest.to)}
+	if chunk.to-chunk.from == size {
+		pieces, known = all.chunks[q][chunk.from]
+		return chunk, pieces, known
 	}
 	part := chunkPart{q, chunk}
-	pieces, known := all.parts[part]
+	pieces, known = all.parts[part]
 	if !known {
 		if pieces, known = all.earlierParts[part]; known {
 			all.parts[part] = pieces
 		}
 	}
-	return pieces, known
+	return chunk, pieces, known
 }
 
 func (all *logSizes) put(q logQueue, chunk span, pieces []diskshare.Piece) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if chunk.to-chunk.from < chunkOffsets {
+	if size := all.chunkSizeLocked(); chunk.to-chunk.from != size || chunk.from%size != 0 {
 		if all.parts != nil { // It is nil before the first round.
 			all.parts[chunkPart{q, chunk}] = pieces
 		}
@@ -154,6 +165,40 @@ func (all *logSizes) put(q logQueue, chunk span, pieces []diskshare.Piece) {
 		all.chunks[q] = map[int64][]diskshare.Piece{}
 	}
 	all.chunks[q][chunk.from] = pieces
+	all.count++
+	if all.count > cmp.Or(all.limit, rememberedChunks) {
+		all.doubleLocked()
+	}
+}
+
+// doubleLocked joins each two chunks, and forgets those without a partner.
+func (all *logSizes) doubleLocked() {
+	half := all.chunkSizeLocked()
+	all.doublings++
+	all.count = 0
+	for q, chunks := range all.chunks {
+		doubled := map[int64][]diskshare.Piece{}
+		for from, first := range chunks {
+			if second, known := chunks[from+half]; known && from%(2*half) == 0 {
+				doubled[from] = joinPieces(first, second)
+			}
+		}
+		all.chunks[q] = doubled
+		all.count += len(doubled)
+	}
+}
+
+// joinPieces returns the pieces of two adjacent chunks. It does not modify them.
+func joinPieces(first, second []diskshare.Piece) []diskshare.Piece {
+	joined := slices.Concat(first, second)
+	if at := len(first); 0 < at && at < len(joined) {
+		if a, b := &joined[at-1], joined[at]; a.File == b.File && a.Bytes+b.Bytes <= pieceBytes {
+			a.To = b.To
+			a.Bytes += b.Bytes
+			return slices.Clone(slices.Delete(joined, at, at+1))
+		}
+	}
+	return joined
 }
 
 // forgetBelow forgets the chunks that have left a log which begins at a physical offset. It begins a round of cleaning.
@@ -168,11 +213,16 @@ func (all *logSizes) forgetBelow(logBegin int64) {
 	all.earlierParts = nil
 	all.logBegin = logBegin
 	inLog := func(p diskshare.Piece) bool { return p.File >= logBegin }
+	all.count = 0
 	for q, chunks := range all.chunks {
 		maps.DeleteFunc(chunks, func(_ int64, pieces []diskshare.Piece) bool { return !slices.ContainsFunc(pieces, inLog) })
+		all.count += len(chunks)
 		if len(chunks) == 0 {
 			delete(all.chunks, q)
 		}
+	}
+	if all.count == 0 {
+		all.doublings = 0
 	}
 }
 

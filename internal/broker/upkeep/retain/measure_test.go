@@ -65,5 +65,13 @@ func TestPiecesHaveTheRealSizes(t *testing.T) {
 		}
 		sizes.forgetBelow(p.Store.LogEnd())
 		p.Want("remembered queues", len(sizes.chunks), "0")
+
+		sizes.limit = 2
+		check(span{0, count})
+		p.Want("chunks and their size above the limit", []int64{int64(len(sizes.chunks[q])), sizes.chunkSizeLocked()}, "[1 2048]")
+		check(span{0, count})
+		check(span{chunkOffsets - 10, count - 10})
+		sizes.forgetBelow(p.Store.LogEnd() + 1)
+		p.Want("the size without any chunk", sizes.chunkSizeLocked(), "1024")
 	})
 }

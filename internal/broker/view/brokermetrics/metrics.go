@@ -106,7 +106,6 @@ func (m *Metrics) RegisterGauges(src *Sources) error {
 	}
 	limit := &seriesLimit{max: src.MaxSeries, log: src.Logger}
 	all := []prometheus.Collector{
-		storeCollector{src.Store},
 		src.pendingTimerMetrics(),
 		src.trafficMetrics(limit),
 		src.connectionMetrics(limit),

@@ -58,6 +58,11 @@ type Parts struct {
 
 // Run runs a parallel subtest in virtual time, with an empty master.
 func Run(t *testing.T, name string, test func(p *Parts)) {
+	RunWithStore(t, name, func(*store.Config, *store.Deps) {}, test)
+}
+
+// RunWithStore is like Run, and lets the caller change what the store is opened with.
+func RunWithStore(t *testing.T, name string, change func(*store.Config, *store.Deps), test func(p *Parts)) {
 	t.Run(name, func(t *testing.T) {
 		t.Parallel()
 		synctest.Test(t, func(t *testing.T) {
@@ -65,7 +70,7 @@ func Run(t *testing.T, name string, test func(p *Parts)) {
 			p := &Parts{T: t, Disk: faultfs.NewDisk(), RetryOwners: map[string][]protocol.RetryOwner{}}
 			p.Logger = slog.New(slog.NewTextHandler(&p.log, nil))
 			p.openTables()
-			p.openStore()
+			p.openStore(change)
 			p.lead()
 			p.connectReaders()
 			p.TakeLog()
@@ -102,7 +107,7 @@ func (p *Parts) offsetOptions() offset.Options {
 	}
 }
 
-func (p *Parts) openStore() {
+func (p *Parts) openStore(change func(*store.Config, *store.Deps)) {
 	cfg := store.DefaultConfig()
 	cfg.Root = "/data"
 	cfg.LogFileBytes = 1 << 20
@@ -112,8 +117,10 @@ func (p *Parts) openStore() {
 	cfg.Index.Enable = false
 	cfg.LMQ.Enable = true
 	cfg.LMQ.Dispatch = true
+	deps := store.Deps{FS: p.Disk, Logger: p.Logger}
+	change(&cfg, &deps)
 	var err error
-	p.Store, err = store.Open(p.Context(), cfg, store.Deps{FS: p.Disk, Logger: p.Logger})
+	p.Store, err = store.Open(p.Context(), cfg, deps)
 	p.Must(err)
 	p.Cleanup(func() { p.Must(p.Store.Close()) })
 }

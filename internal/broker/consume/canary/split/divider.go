@@ -5,6 +5,7 @@ package split
 
 import (
 	"maps"
+	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/store"
@@ -35,7 +36,7 @@ type Divider struct {
 	source Source
 
 	mu   vsync.Mutex // is held while gate is replaced
-	gate vsync.Pointer[gate]
+	gate atomic.Pointer[gate]
 }
 
 // gate says which families may be read now. It is never modified.
