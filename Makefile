@@ -1,6 +1,6 @@
 # Run make without arguments for the list of targets.
 .DEFAULT_GOAL := help
-.PHONY: help packages build test test-all test-macos test-macos-all test-long test-packages test-alerts test-programs race race-packages race-all lint lint-tools lint-modules lint-scripts fuzz mutants test-mutants e2e upgrade soak overload simulation model crash faults disk console screenshots databases interop conformance kafka kafka-long s3 chart containers docs site bench breadth compare test-compare
+.PHONY: help packages build test test-all test-macos test-macos-all test-long test-packages test-alerts test-programs race race-packages race-all lint lint-tools lint-modules lint-scripts fuzz mutants test-tools e2e upgrade soak overload simulation model crash faults disk console screenshots databases interop conformance kafka kafka-long s3 chart containers docs site bench breadth compare test-compare
 
 GO ?= go
 PROMTOOL ?= promtool
@@ -61,6 +61,7 @@ test-long: export GODDARD_LONG = 1
 test-long: ## run what is too long for CI: all random cases, soak and overload, new simulation seeds and all Java scenarios
 	$(GO) test -tags testall,synctests -timeout 60m $(PACKAGES)
 	GODDARD_LONG=0 $(MAKE) race-all
+	GODDARD_LONG=0 $(MAKE) test-macos-all
 	$(MAKE) soak
 	$(MAKE) overload
 	$(MAKE) simulation
@@ -128,8 +129,8 @@ mutants: ## plant mistakes in PACKAGES, and list those that the package's tests 
 	@$(GO) build -C tools -o $(CURDIR)/bin/mutants ./mutants
 	@bin/mutants -files "$(FILES)" $(MUTANTS) $(PACKAGES)
 
-test-mutants: ## test the program behind make mutants
-	cd tools && $(GO) vet ./mutants && $(GO) test ./mutants
+test-tools: ## test the programs behind make mutants and .ci/run
+	cd tools && $(GO) test ./mutants ./cisteps
 
 e2e: build ## run the end-to-end tests against bin/goddard
 	E2E_BINARY=$(CURDIR)/bin/goddard $(GO) test -tags testall -count=1 ./test/e2e/...

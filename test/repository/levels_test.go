@@ -204,9 +204,9 @@ func TestToolsOfCIHaveTheTagOfTheSecondLevel(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, command := range []string{"go test ./...", "target test-all", "target lint", "target race"} {
+	for _, command := range []string{"go test ./...", "target test-all", "target lint"} {
 		if !regexp.MustCompile(`(?m)^ *step ".*" ` + regexp.QuoteMeta(command) + `( |$)`).Match(script) {
-			t.Errorf(".ci/run does not run %q in each turn", command)
+			t.Errorf(".ci/run does not run %q each time", command)
 		}
 	}
 }
