@@ -7,11 +7,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 )
 
 func TestMoveCopiesWhatIsWanted(t *testing.T) {
@@ -238,5 +241,67 @@ func TestLogFileStaysUntilTheCatalogCanBeUsed(t *testing.T) {
 		r.Want("it moves", r.Moves(0), "false")
 		r.Want("the error", r.move(), "the broker is starting")
 		r.store.Store(opened)
+	})
+}
+
+// After an error, the store keeps the log file. The next round completes the move.
+func TestMoveReportsAFailingDisk(t *testing.T) {
+	t.Parallel()
+	failing := func(part string) func(faultfs.Op) error {
+		return func(op faultfs.Op) error {
+			if strings.Contains(op.Path, part) {
+				return syscall.EIO
+			}
+			return nil
+		}
+	}
+	for situation, fail := range map[string]func(r *rig){
+		"a segment cannot be written": func(r *rig) { r.Disk.FailWrites(failing("/" + Dir + "/")) },
+		"the catalog cannot be saved": func(r *rig) { r.Disk.FailWrites(failing(path.Base(CatalogFile))) },
+		"the offsets cannot be saved": func(r *rig) { r.Disk.FailWrites(failing("ConsumerOffset")) },
+	} {
+		for _, leads := range []bool{true, false} {
+			if !leads && strings.Contains(situation, "offsets") {
+				continue
+			}
+			withRig(t, fmt.Sprint(situation, ", leads: ", leads), func(r *rig) {
+				if leads {
+					r.backlog("orders", 10, 2)
+					r.nextFile()
+				} else {
+					r.follow()
+					r.file.Replaced()
+				}
+				fail(r)
+				r.Want("the move fails", errors.Is(r.move(), syscall.EIO), "true")
+				r.Disk.FailWrites(nil)
+				r.Must(r.move())
+				r.Want("the ranges", r.ranges(), "orders 2-10")
+			})
+		}
+	}
+}
+
+func TestFullDiskKeepsNoConsumedFile(t *testing.T) {
+	t.Parallel()
+	withRig(t, "the offsets cannot be saved", func(r *rig) {
+		r.backlog("orders", 10, 10)
+		r.nextFile()
+		r.Disk.FailWrites(func(faultfs.Op) error { return syscall.ENOSPC })
+		r.Must(r.move())
+		r.Disk.FailWrites(nil)
+	})
+}
+
+func TestMoveAsksAgainAfterACopy(t *testing.T) {
+	t.Parallel()
+	withRig(t, "a group is reset while a decided file is copied again", func(r *rig) {
+		r.backlog("orders", 10, 8)
+		r.nextFile()
+		r.Must(r.move())
+		r.Offsets.Reset("orders", "billing", 0, 5)
+		r.resetDuringPlan(2)
+		r.Must(r.move())
+		r.Want("the ranges", r.ranges(), "orders 2-10")
 	})
 }

@@ -148,3 +148,67 @@ func TestEventsOfOnePlanAreLimited(t *testing.T) {
 		r.Want("the rest is counted", strings.Contains(lines[maxLoggedTopics], "count=2"), "true")
 	})
 }
+
+func TestWhatGoesWhenTheDiskFills(t *testing.T) {
+	t.Parallel()
+	// crowd leaves the backlogs some bytes of a disk of 1 MB, which other data have filled.
+	crowd := func(r *rig, room int64) {
+		log, _ := r.Store.LogBytes()
+		r.disk.total.Store(1_000_000)
+		r.disk.used.Store(900_000 - room/5*6 + log + r.Bytes())
+		r.tidy()
+	}
+	withRig(t, "consumed messages go before unread ones", func(r *rig) {
+		r.backlog("archive", 100, 100, "reserve.time=1")
+		r.backlog("orders", 40, 0)
+		r.outliveLog()
+		crowd(r, 120_000)
+		r.Want("what goes", r.share("archive", 100)+" and "+r.share("orders", 40), "some and none")
+		r.Want("the removals", r.removed(), fmt.Sprintf("archive 0-%d by %s", r.first("archive"), store.CauseDisk))
+		r.Want("the event has the cause", r.logged(string(store.CauseDisk)), "true")
+		r.Want("the refused topics", len(r.Verdict().Refused), "0")
+	})
+	withRig(t, "unread messages stay, and hurry out of the log", func(r *rig) {
+		r.backlog("orders", 100, 0)
+		r.outliveLog()
+		crowd(r, 60_000)
+		r.Want("the refused topics", len(r.Verdict().Refused), "1")
+		r.Want("it hurries with an empty log", r.Urgent(0), "false")
+		r.send("orders", 20)
+		crowd(r, 60_000)
+		r.Want("it hurries with a backlog there", r.Urgent(0), "true")
+		crowd(r, 500_000)
+		r.Want("it hurries with room", r.Urgent(0), "false")
+		r.Want("the ranges", r.ranges(), "orders 0-100")
+	})
+}
+
+// The positions tell a replica which messages of its log belong to the range.
+func TestRangeKnowsItsPlaceInTheLog(t *testing.T) {
+	t.Parallel()
+	withRig(t, "it grows and shrinks", func(r *rig) {
+		r.backlog("orders", 100, 5)
+		position := r.Store.Local().Entries("orders", 0, 5, 1)[0].PhysicalOffset
+		orders := store.QueueName{Topic: "orders"}
+		r.Must(r.move())
+		first := r.catalog.get(orders)
+		r.Want("the positions", fmt.Sprint(first.Begin, first.End), fmt.Sprint(position, testFileBytes))
+
+		r.outliveLog()
+		r.Commit("orders", "billing", 7)
+		r.tidy()
+		later := r.catalog.get(orders)
+		r.Want("the later positions", fmt.Sprint(later.Begin, later.End), fmt.Sprint(position, 2*testFileBytes))
+		r.Want("the id", later.ID, fmt.Sprint(first.ID))
+	})
+	withRig(t, "the group has left the old range behind", func(r *rig) {
+		r.backlog("orders", 10, 2)
+		r.outliveLog()
+		old := r.catalog.get(store.QueueName{Topic: "orders"})
+		r.send("orders", 10)
+		r.Commit("orders", "billing", 15)
+		r.outliveLog()
+		r.Want("the ranges", r.ranges(), "orders 15-20")
+		r.Want("it has the old id", r.catalog.get(old.name()).ID == old.ID, "false")
+	})
+}
