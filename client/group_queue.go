@@ -6,7 +6,6 @@ package client
 import (
 	"context"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/sleep"
@@ -29,7 +28,7 @@ import (
 // Between these steps, an orderly consumer waits for the queue's running handler to return. The queue stays locked
 // during that time, so that no other member handles it too.
 type groupQueue struct {
-	refusal atomic.Pointer[Error] // why the broker has refused the last pull, or nil
+	refusal vsync.Pointer[Error] // why the broker has refused the last pull, or nil
 
 	c            *Consumer
 	queue        Queue

@@ -19,6 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/confidential"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -37,7 +38,7 @@ type session struct {
 	names      *route.NameServers
 	routes     *route.Cache
 	roles      roles
-	allMasters atomic.Pointer[[]string] // addresses of all masters; set only if roles.allBrokers is true
+	allMasters vsync.Pointer[[]string] // addresses of all masters; set only if roles.allBrokers is true
 
 	ctx    context.Context // canceled by close, to stop the background goroutines
 	cancel context.CancelFunc
@@ -47,12 +48,12 @@ type session struct {
 
 	heartbeatNow chan struct{} // requests a heartbeat
 	formerMaster chan string   // tells leaveFormerMasters the address of a broker that is no longer the master
-	lastConnIDs  sync.Map      // maps each address to the id of the last connection that was used for it
+	lastConnIDs  vsync.Map     // maps each address to the id of the last connection that was used for it
 	refreshes    limiter       // limits how often the route of each topic is refreshed
 	warnings     limiter       // limits how often a warning about each server is logged
 
-	refusal       atomic.Pointer[Error]     // why a broker has refused the last heartbeat of a consumer, or nil
-	refusalLogged atomic.Pointer[time.Time] // when logRefusal has last logged an error
+	refusal       vsync.Pointer[Error]     // why a broker has refused the last heartbeat of a consumer, or nil
+	refusalLogged vsync.Pointer[time.Time] // when logRefusal has last logged an error
 
 	checkingSilentConn atomic.Bool // whether a goroutine of checkSilentConn is running
 

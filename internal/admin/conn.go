@@ -11,7 +11,6 @@ import (
 	"log/slog"
 	"net"
 	"net/url"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -21,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/transport/response"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -62,9 +62,9 @@ type Conn struct {
 	live     liveness
 	detours  *detours
 	notice   func(text string)
-	shared   atomic.Bool                // the last name server that returned the brokers has shared metadata
-	absent   atomic.Pointer[url.Values] // its protocol.AbsentField
-	told     sync.Map                   // addresses of the slaves, and names of the absent groups, about which the user has been told
+	shared   atomic.Bool               // the last name server that returned the brokers has shared metadata
+	absent   vsync.Pointer[url.Values] // its protocol.AbsentField
+	told     vsync.Map                 // addresses of the slaves, and names of the absent groups, about which the user has been told
 }
 
 // signedConns signs the requests that it sends.

@@ -12,11 +12,10 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -24,10 +23,10 @@ type dialFunc = func(ctx context.Context, addr string) (net.Conn, error)
 
 // detours has other addresses of brokers, by their addresses in routes.
 type detours struct {
-	typed      sync.Map                   // string: what the user has given to Identify. It is always used
-	registered sync.Map                   // string: the address behind a mapped address. It is used if that fails
-	mapped     atomic.Pointer[url.Values] // protocol.MappedField of the last list of brokers
-	unlisted   sync.Map                   // Node: a result of Identify that the name servers do not have
+	typed      vsync.Map                 // string: what the user has given to Identify. It is always used
+	registered vsync.Map                 // string: the address behind a mapped address. It is used if that fails
+	mapped     vsync.Pointer[url.Values] // protocol.MappedField of the last list of brokers
+	unlisted   vsync.Map                 // Node: a result of Identify that the name servers do not have
 }
 
 // mappedDialTimeout limits an attempt to connect to a mapped address if there is another address to try.

@@ -190,7 +190,6 @@ func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
 	deps := store.Deps{
 		FS:         d.FS,
 		Logger:     b.log,
-		Metrics:    d.Metrics,
 		Clock:      d.Clock,
 		Recovering: d.Recovering,
 		Topics:     tables,

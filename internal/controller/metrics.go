@@ -15,6 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/histogram"
+	"github.com/goddard-mq/goddard/internal/observe/promhistogram"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -165,7 +166,7 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 		all = append(all, prometheus.MustNewConstMetric(d, t, float64(v), append(common[:3:3], labels...)...))
 	}
 	latency := func(d *prometheus.Desc, h *histogram.Histogram, labels ...string) {
-		all = append(all, h.Metric(latencyBounds, float64(time.Microsecond), d, append(common[:3:3], labels...)...))
+		all = append(all, promhistogram.Metric(h, latencyBounds, float64(time.Microsecond), d, append(common[:3:3], labels...)...))
 	}
 	add(c.role, prometheus.GaugeValue, c.view.roleLocked())
 	add(c.disk, prometheus.GaugeValue, size)

@@ -15,6 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
+	"github.com/goddard-mq/goddard/internal/node/metrics"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
@@ -57,7 +58,7 @@ func (n *node) openAccess() error {
 		if err := n.readPlain(guard); err != nil {
 			return err
 		}
-		n.registry.MustRegister(guard)
+		n.registry.MustRegister(metrics.AccessRefusals(guard.RefusalCount))
 		n.background("access control", guard.Run)
 		n.closeReplication()
 		if n.cfg.learnsUsers() {

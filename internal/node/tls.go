@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/budget/metered"
+	"github.com/goddard-mq/goddard/internal/node/metrics"
 	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
 	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
 )
@@ -46,7 +47,7 @@ func (n *node) startTLS() (err error) {
 	if n.dialRemote, err = n.tls.ClientDialer(n.cfg.Env.Dial, n.cfg.Remote.TLS, "remote"); err != nil {
 		return err
 	}
-	return n.registry.Register(n.tls)
+	return n.registry.Register(metrics.CertificateExpiries(n.tls.Expiries))
 }
 
 // dialAsClient connects the console or the proxy to a server, without the rights that the cluster key gives.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
@@ -32,7 +33,7 @@ const (
 
 // appender checks new messages, encodes them as records and appends the records to the log.
 type appender struct {
-	cfg     *atomic.Pointer[Config]
+	cfg     *vsync.Pointer[Config]
 	log     *commitlog.Log
 	queues  *queueTable
 	units   *unitBuilder

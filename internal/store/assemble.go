@@ -22,7 +22,7 @@ func (s *Store) assemble() {
 func (s *Store) assembleDispatch() {
 	s.dispatched = &dispatched{saveBytes: maxSaveBytes}
 	s.checkpoints = &checkpointer{
-		config:     s.cfg.Load,
+		config:     s.config,
 		replicated: s.deps.Replicated,
 		logger:     s.deps.Logger,
 		log:        s.log,

@@ -10,7 +10,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
@@ -21,7 +20,7 @@ import (
 // Copier is the follower's side of replication. It appends records that come from the log of a master, and removes
 // records and queues that the master does not have.
 type Copier struct {
-	cfg         *atomic.Pointer[Config]
+	cfg         *vsync.Pointer[Config]
 	logger      *slog.Logger
 	log         *commitlog.Log
 	state       State

@@ -8,15 +8,15 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // Deleter removes queues and their files. The records of those queues stay in the log until retention removes them.
 type Deleter struct {
-	cfg         *atomic.Pointer[Config]
+	cfg         *vsync.Pointer[Config]
 	log         *commitlog.Log
 	queues      *queueTable
 	sets        queueSets

@@ -8,13 +8,13 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"sync/atomic"
 	"syscall"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/disk/segment"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/retention"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // DiskHealth is how well the disk of a store works. Counts and times are totals since Open.
@@ -33,7 +33,7 @@ type DiskHealth struct {
 
 // Disk reports the health and the free space of the disks of a store.
 type Disk struct {
-	cfg     *atomic.Pointer[Config]
+	cfg     *vsync.Pointer[Config]
 	log     *commitlog.Log
 	handles *segment.Handles
 	cleaner *retention.Cleaner

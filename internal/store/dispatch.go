@@ -6,7 +6,6 @@ package store
 import (
 	"log/slog"
 	"slices"
-	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
@@ -48,7 +47,7 @@ const scanBack = 16 << 20
 
 // dispatcher adds records that have become readable to their queues, and reports the new messages to the broker.
 type dispatcher struct {
-	cfg         *atomic.Pointer[Config]
+	cfg         *vsync.Pointer[Config]
 	logger      *slog.Logger
 	state       State
 	units       *unitBuilder

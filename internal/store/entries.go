@@ -5,17 +5,17 @@ package store
 
 import (
 	"errors"
-	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // entryReader reads the entries (units) of local consume queues, and answers questions about a queue offset.
 type entryReader struct {
-	cfg          *atomic.Pointer[Config]
+	cfg          *vsync.Pointer[Config]
 	log          *commitlog.Log
 	queues       *queueTable
 	units        *unitBuilder

@@ -35,7 +35,7 @@ func (s *Store) openIndexer(keepSums bool, cfg keyindex.Config) (*indexer, error
 		return nil, errors.Join(err, sums.Close())
 	}
 	return &indexer{
-		config:     s.cfg.Load,
+		config:     s.config,
 		logger:     logger,
 		log:        s.log,
 		x:          x,

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/observe/histogram"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 )
 
@@ -115,3 +116,15 @@ func (s *Store) Now() time.Time { return s.cleaner.Now() }
 
 // TimeOfDay returns the store time that a message gets now. Unlike Now, it follows a jump of Deps.Clock at once.
 func (s *Store) TimeOfDay() time.Time { return s.deps.Clock.Now() }
+
+// Durations is a histogram of durations in nanoseconds. It keeps counting, and callers only read it.
+type Durations struct {
+	Counts *histogram.Histogram
+	Bounds histogram.Bounds
+}
+
+// Durations returns how long the appends and the syncs of the log have taken.
+func (s *Store) Durations() (appends, syncs Durations) {
+	stats := &s.log.Stats
+	return Durations{&stats.PutTimes, commitlog.PutBounds}, Durations{&stats.Syncs, commitlog.SyncBounds}
+}

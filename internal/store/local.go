@@ -5,16 +5,16 @@ package store
 
 import (
 	"fmt"
-	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // Local reads the messages that are in the log, for example to copy them to an archive. Unlike the methods of Store, the
 // methods of Local never use Deps.Tier or Deps.Moved.
 type Local struct {
-	cfg          *atomic.Pointer[Config]
+	cfg          *vsync.Pointer[Config]
 	log          *commitlog.Log
 	queues       *queueTable
 	units        *unitBuilder

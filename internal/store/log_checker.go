@@ -9,17 +9,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // LogChecker verifies the files of the log, one step at a time. It has damaged records repaired, and adds the checksums
 // that records lack.
 type LogChecker struct {
-	cfg         *atomic.Pointer[Config]
+	cfg         *vsync.Pointer[Config]
 	log         *commitlog.Log
 	checksums   *logChecksums
 	checkpoints *checkpointer

@@ -11,13 +11,13 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/keyindex"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
@@ -48,7 +48,7 @@ const (
 
 // keySearch finds messages by key or by tags in the key index, and reads them from the log.
 type keySearch struct {
-	cfg          *atomic.Pointer[Config]
+	cfg          *vsync.Pointer[Config]
 	log          *commitlog.Log
 	queues       *queueTable
 	index        *indexer // nil if the key index is disabled

@@ -41,7 +41,7 @@ type queueTable struct {
 	log    *commitlog.Log
 	topics Topics
 	sets   queueSets
-	purges atomic.Pointer[map[string]Purge] // see Purges
+	purges vsync.Pointer[map[string]Purge] // see Purges
 
 	mu       vsync.RWMutex
 	light    map[string]*queue           // see isLight

@@ -19,6 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/disk/segment"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
@@ -38,7 +39,7 @@ const coldCount = 40
 // skips takes what a store reports as unreadable.
 type skips struct {
 	NoState
-	offsets sync.Map // has the queue offsets in topic T
+	offsets vsync.Map // has the queue offsets in topic T
 }
 
 func (s *skips) Unreadable(r Removal) {

@@ -8,9 +8,9 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // errDiskUnreadable is the reason why readers do not skip a message that the disk cannot read.
@@ -18,7 +18,7 @@ var errDiskUnreadable = errors.New("the disk cannot read other files either, so 
 
 // lossCheck decides whether an I/O error means that messages are lost, so that readers may skip them.
 type lossCheck struct {
-	cfg *atomic.Pointer[Config]
+	cfg *vsync.Pointer[Config]
 	fs  vfs.FS
 }
 

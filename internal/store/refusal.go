@@ -12,9 +12,9 @@ import (
 
 // refusal holds the reasons to refuse messages although the log could accept them.
 type refusal struct {
-	current atomic.Pointer[error] // the reason to return to senders; nil: messages are accepted
-	copies  atomic.Bool           // see AcceptCopies
-	reserve atomic.Uint32         // the retention.Reserve that is exempt from the current reason
+	current vsync.Pointer[error] // the reason to return to senders; nil: messages are accepted
+	copies  atomic.Bool          // see AcceptCopies
+	reserve atomic.Uint32        // the retention.Reserve that is exempt from the current reason
 
 	mu            vsync.Mutex
 	diskFull      error

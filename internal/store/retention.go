@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/disk/reclaim"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
@@ -15,6 +14,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/recordsum"
 	"github.com/goddard-mq/goddard/internal/store/retention"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
@@ -96,7 +96,7 @@ func (l retentionLog) SkipRecords(from, limit int64, old func(ms int64) bool) (e
 
 // retentionQueues is a retention.Queues.
 type retentionQueues struct {
-	cfg         *atomic.Pointer[Config]
+	cfg         *vsync.Pointer[Config]
 	log         *commitlog.Log
 	tier        Tier // nil if the store has no tier
 	queues      *queueTable

@@ -19,6 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
 	"github.com/goddard-mq/goddard/internal/store/keyindex"
 	"github.com/goddard-mq/goddard/internal/store/retention"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // Store is the message store of a broker. It opens and closes the files, and runs the background work. All other work
@@ -66,7 +67,7 @@ type Store struct {
 	mayLackTail    bool          // see Info.MayLackTail
 	repairs        atomic.Int64  // counts the repairs of the log, the consume queues and the key index
 
-	cfg      *atomic.Pointer[Config] // holds the current settings; appender and the other parts share this pointer
+	cfg      *vsync.Pointer[Config] // holds the current settings; appender and the other parts share this pointer
 	deps     Deps
 	now      func() time.Time // is Deps.Clock.Now, or nil if the caller has set no clock
 	putTimes putTimes
@@ -146,7 +147,7 @@ func newStore(cfg Config, d Deps) *Store {
 	if d.FS == nil {
 		d.FS = vfs.OS
 	}
-	s := &Store{deps: d, cfg: new(atomic.Pointer[Config]), dispatcher: new(dispatcher)}
+	s := &Store{deps: d, cfg: new(vsync.Pointer[Config]), dispatcher: new(dispatcher)}
 	if s.deps.Clock == nil {
 		s.deps.Clock = ClockOf(time.Now)
 	} else {
@@ -311,7 +312,6 @@ func (s *Store) run(end int64) {
 		s.index.start.Store(end)
 		s.running.Go(func() { s.index.run(ctx) })
 	}
-	s.register()
 }
 
 // Close refuses further messages, writes the accepted messages, and saves the queues, the key index and a checkpoint.
@@ -339,7 +339,6 @@ func (s *Store) Close() error {
 // release closes all files.
 func (s *Store) release() error {
 	var errs []error
-	s.unregister()
 	if s.log != nil {
 		errs = append(errs, s.log.Close())
 	}

@@ -7,12 +7,12 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/retention"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
@@ -97,7 +97,7 @@ func QueuesOf(r *message.Record) []QueueName {
 // tieredReader reads messages from the local store and from Deps.Tier, so that callers see one queue. Each method looks
 // at the log first and at the tier second. In this order it also finds a message whose log file is removed meanwhile.
 type tieredReader struct {
-	cfg          *atomic.Pointer[Config]
+	cfg          *vsync.Pointer[Config]
 	log          *commitlog.Log
 	queues       *queueTable
 	units        *unitBuilder

@@ -8,8 +8,6 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
@@ -20,12 +18,11 @@ import (
 
 // Deps holds the dependencies of the store. Callbacks must not block, unless their comment says otherwise.
 type Deps struct {
-	Logger  *slog.Logger          // defaults to slog.Default
-	Metrics prometheus.Registerer // receives the store's metrics; it may be nil
-	Topics  Topics                // defaults to TopicFuncs{}
-	State   State                 // defaults to NoState{}
-	Group   Group                 // defaults to NoGroup{}
-	Placer  Placer                // is nil if each message goes to the queue that it names
+	Logger *slog.Logger // defaults to slog.Default
+	Topics Topics       // defaults to TopicFuncs{}
+	State  State        // defaults to NoState{}
+	Group  Group        // defaults to NoGroup{}
+	Placer Placer       // is nil if each message goes to the queue that it names
 	// Written is called with the range of each write to the log, in log order, before the range is synced. ReadLog can
 	// already read that range. Written may be nil.
 	Written func(begin, end int64)

@@ -13,4 +13,7 @@
 //
 // A test calls UseVirtualTime to make the locks work in virtual time. Outside tests, Mutex and RWMutex work like the
 // locks of package sync. Their only extra cost is to check a boolean.
+//
+// The package also has [Pointer] and [Map]. They replace atomic.Pointer and sync.Map in structs that many packages can
+// reach, where those types make the build slow. [OnUse] explains why.
 package vsync

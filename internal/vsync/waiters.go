@@ -25,7 +25,7 @@ func UseVirtualTime() { virtualTime = true }
 
 // waiters are the goroutines that wait for one lock in virtual time.
 type waiters struct {
-	queue atomic.Pointer[queue] // nil until the first one waits
+	queue Pointer[queue] // nil until the first one waits
 }
 
 type queue struct {

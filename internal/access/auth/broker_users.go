@@ -6,6 +6,7 @@ package auth
 import (
 	"sync/atomic"
 
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 )
 
@@ -15,7 +16,7 @@ import (
 // One goroutine calls Update. Any goroutine may call the other methods, also on nil.
 type BrokerUsers struct {
 	cfg      Config
-	guards   atomic.Pointer[map[string]*Guard] // has the guards by broker group; the map does not change
+	guards   vsync.Pointer[map[string]*Guard] // has the guards by broker group; the map does not change
 	complete atomic.Bool
 }
 

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -47,12 +46,12 @@ type Config struct {
 type Guard struct {
 	cfg     Config
 	log     *slog.Logger
-	cluster atomic.Pointer[[]byte]
+	cluster vsync.Pointer[[]byte]
 	own     signing.Credentials // the random keys of the user ServerUser
 
-	rules    atomic.Pointer[rules]
-	holders  sync.Map // maps each Conn with lasting requests to its *holder
-	brokers  sync.Map // the set of the RetryTopics of this process's brokers
+	rules    vsync.Pointer[rules]
+	holders  vsync.Map // maps each Conn with lasting requests to its *holder
+	brokers  vsync.Map // the set of the RetryTopics of this process's brokers
 	refusals refusals
 	members  members
 	began    time.Time
@@ -285,3 +284,6 @@ func (g *Guard) Run(ctx context.Context) error {
 		}
 	}
 }
+
+// RefusalCount returns the number of requests that the guard has refused, or would have refused in log-only mode.
+func (g *Guard) RefusalCount() int64 { return g.refused.Load() }

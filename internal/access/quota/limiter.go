@@ -9,13 +9,13 @@ import (
 	"log/slog"
 	"maps"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -26,8 +26,8 @@ type Limiter struct {
 	refusals *prometheus.CounterVec
 	exceeded faultlog.Fault
 
-	loading sync.Mutex                         // held while quotas is replaced
-	quotas  atomic.Pointer[map[Subject]*Quota] // nil: there are none
+	loading sync.Mutex                        // held while quotas is replaced
+	quotas  vsync.Pointer[map[Subject]*Quota] // nil: there are none
 
 	mu     sync.RWMutex
 	usages map[Subject]*usage

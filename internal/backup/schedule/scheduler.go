@@ -21,6 +21,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/text/redact"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -49,7 +50,7 @@ const (
 // Scheduler makes the backups of a cluster when it is this server's turn.
 type Scheduler struct {
 	cfg      Config
-	status   atomic.Pointer[protocol.BackupSchedule] // only Run replaces it
+	status   vsync.Pointer[protocol.BackupSchedule] // only Run replaces it
 	failures atomic.Int64
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -40,7 +41,7 @@ func (c Group[E]) At(version protocol.DataVersion) Versioned {
 }
 
 // Apply makes the change in the tables of groups and of their restrictions.
-func (c Group[E]) Apply(groups Entries[E], restrictions Restrictions) error {
+func (c Group[E]) Apply[_ vsync.OnUse](groups Entries[E], restrictions Restrictions) error {
 	switch {
 	case c.Group != nil && groups.Name(c.Group) != "":
 		groups.Put(c.Group)
@@ -56,7 +57,7 @@ func (c Group[E]) Apply(groups Entries[E], restrictions Restrictions) error {
 }
 
 // MergeForbidden returns the restrictions of ForbiddenGroup after the change. It does not modify before.
-func (c Group[E]) MergeForbidden(before map[string]int32) map[string]int32 {
+func (c Group[E]) MergeForbidden[_ vsync.OnUse](before map[string]int32) map[string]int32 {
 	name := c.ForbiddenTopic
 	if name == "" {
 		return c.Forbidden

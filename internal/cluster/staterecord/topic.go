@@ -6,6 +6,7 @@ package staterecord
 import (
 	"fmt"
 
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -26,7 +27,7 @@ func (c Topic[E]) At(version protocol.DataVersion) Versioned {
 }
 
 // Apply makes the change in a table.
-func (c Topic[E]) Apply(topics Entries[E]) error {
+func (c Topic[E]) Apply[_ vsync.OnUse](topics Entries[E]) error {
 	switch {
 	case c.Topic != nil && topics.Name(c.Topic) != "":
 		topics.Put(c.Topic)

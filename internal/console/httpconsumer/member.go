@@ -10,7 +10,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/client"
@@ -42,8 +41,8 @@ type member struct {
 	s        *Service
 	filter   *protocol.SubscriptionData
 	idle     *time.Timer
-	requests int                    // in progress; guarded by Service.mu
-	puller   atomic.Pointer[puller] // nil while the member pops; changed under mu
+	requests int                   // in progress; guarded by Service.mu
+	puller   vsync.Pointer[puller] // nil while the member pops; changed under mu
 
 	mu        vsync.Mutex // guards the following fields
 	closed    bool

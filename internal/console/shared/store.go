@@ -10,10 +10,10 @@ package shared
 import (
 	"context"
 	"errors"
-	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 const (
@@ -27,7 +27,7 @@ const (
 type Store struct {
 	metadata    *metadata.Store
 	syncs       chan struct{}
-	pausedUntil atomic.Pointer[time.Time]
+	pausedUntil vsync.Pointer[time.Time]
 }
 
 // NewStore returns a Store of the entries in m.

@@ -19,6 +19,8 @@ import (
 
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
+
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 const (
@@ -41,10 +43,10 @@ type provider struct {
 	log      *slog.Logger
 	failures failureLog
 
-	latest    atomic.Pointer[discovery] // nil until the first refresh has succeeded
-	failing   atomic.Bool               // true if the last refresh has failed
-	attempted chan struct{}             // closed when the first refresh has ended
-	wake      chan struct{}             // asks run for a refresh
+	latest    vsync.Pointer[discovery] // nil until the first refresh has succeeded
+	failing   atomic.Bool              // true if the last refresh has failed
+	attempted chan struct{}            // closed when the first refresh has ended
+	wake      chan struct{}            // asks run for a refresh
 
 	mu   sync.Mutex
 	next chan struct{} // closed at the end of the next refresh that begins

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/disk/segment"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
@@ -40,7 +39,7 @@ type Pack struct {
 	fs                    vfs.FS
 	dir                   string
 	fileBytes, spareBytes int64
-	cache                 [cachedPages]atomic.Pointer[cachedPage] // searches read a page several times
+	cache                 [cachedPages]vsync.Pointer[cachedPage] // searches read a page several times
 
 	writing        vsync.Mutex // held during each change
 	synced         int64       // end of the synced records in the last file
@@ -166,7 +165,7 @@ func (p *Pack) Names() []Name {
 	return names
 }
 
-func (p *Pack) cacheSlot(l location) *atomic.Pointer[cachedPage] {
+func (p *Pack) cacheSlot(l location) *vsync.Pointer[cachedPage] {
 	return &p.cache[l.at/recordFixed%cachedPages]
 }
 

@@ -7,9 +7,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // Keeper holds the Record of a running store. A replica that begins empty gets all its data from its master, so it is
@@ -18,7 +18,7 @@ type Keeper struct {
 	fsys   vfs.FS
 	root   string
 	site   string
-	record atomic.Pointer[Record]
+	record vsync.Pointer[Record]
 }
 
 // page is what a master sends to its replicas.

@@ -5,11 +5,7 @@
 // than a histogram of the Prometheus library, and a scrape reads the counts without stopping the writers.
 package histogram
 
-import (
-	"sync/atomic"
-
-	"github.com/prometheus/client_golang/prometheus"
-)
+import "sync/atomic"
 
 // Bounds are the upper bounds of buckets, in ascending order. A value is in the first bucket whose bound is not smaller. One
 // more bucket is for larger values.
@@ -50,16 +46,3 @@ func (h *Histogram) Bucket(i int) int64 { return h.counts[i].Load() }
 
 // Sum returns the sum of the values.
 func (h *Histogram) Sum() int64 { return h.sum.Load() }
-
-// Metric returns the counts for Prometheus. unit is the value of the histogram that is 1 in the metric: for durations in
-// nanoseconds and a metric in seconds it is 1e9.
-func (h *Histogram) Metric(bounds Bounds, unit float64, desc *prometheus.Desc, labels ...string) prometheus.Metric {
-	buckets, count := make(map[float64]uint64, len(bounds)), uint64(0)
-	for i := range len(bounds) + 1 {
-		count += uint64(h.counts[i].Load())
-		if i < len(bounds) {
-			buckets[float64(bounds[i])/unit] = count
-		}
-	}
-	return prometheus.MustNewConstHistogram(desc, count, float64(h.sum.Load())/unit, buckets, labels...)
-}

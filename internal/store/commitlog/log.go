@@ -123,24 +123,24 @@ type Log struct {
 	flushed   atomic.Int64 // is the end of the synced part of the log
 	confirmed atomic.Int64 // is the end of the part that readers may see
 	delivered atomic.Int64 // is the end of the groups that were dispatched and whose waiters were notified
-	broken    atomic.Pointer[error]
+	broken    vsync.Pointer[error]
 	writeFrom atomic.Int64 // is the start of the current write in nanoseconds since Log.epoch, or 0
 	syncFrom  atomic.Int64 // is the start of the current sync in nanoseconds since Log.epoch, or 0
 	probeFrom atomic.Int64 // is the start of the current Probe in nanoseconds since Log.epoch, or 0
 	lastTime  atomic.Int64 // is the store time of the newest written record in milliseconds
 	flushTime atomic.Int64 // is the store time of the newest synced record in milliseconds
 
-	inFlight      atomic.Pointer[group] // is the group that is being written or synced with sync flush
-	undelivered   atomic.Int32          // is the number of groups that deliverLoop has not delivered yet
-	deliveries    chan delivery         // carries synced groups to deliverLoop; Close closes the channel
-	ticking       atomic.Bool           // is true if tick was already started for the pending records
-	flushing      atomic.Bool           // is true if flushLoop was already woken for the unsynced records
-	syncing       vsync.Mutex           // is held during a sync, so that only one sync runs at a time
-	wakeWriter    chan struct{}         // wakes writeLoop
-	commitNow     chan struct{}         // makes tickLoop commit at once
-	tick          *time.Timer           // makes tickLoop commit after tickEvery
-	wakeFlusher   chan struct{}         // wakes flushLoop
-	wakeAllocator chan struct{}         // wakes allocateLoop
+	inFlight      vsync.Pointer[group] // is the group that is being written or synced with sync flush
+	undelivered   atomic.Int32         // is the number of groups that deliverLoop has not delivered yet
+	deliveries    chan delivery        // carries synced groups to deliverLoop; Close closes the channel
+	ticking       atomic.Bool          // is true if tick was already started for the pending records
+	flushing      atomic.Bool          // is true if flushLoop was already woken for the unsynced records
+	syncing       vsync.Mutex          // is held during a sync, so that only one sync runs at a time
+	wakeWriter    chan struct{}        // wakes writeLoop
+	commitNow     chan struct{}        // makes tickLoop commit at once
+	tick          *time.Timer          // makes tickLoop commit after tickEvery
+	wakeFlusher   chan struct{}        // wakes flushLoop
+	wakeAllocator chan struct{}        // wakes allocateLoop
 	done          chan struct{}
 	suspended     faultlog.Fault // logs that the log cannot be written at present
 	prepareFailed faultlog.Fault // logs that the next file cannot be created in advance

@@ -5,6 +5,8 @@ package commitlog
 
 import (
 	"sync/atomic"
+
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // maxChunk is the size of a chunk, unless files are smaller or a record is larger.
@@ -54,7 +56,7 @@ type tail struct {
 	limit int // maximum size of the chunks, bytes
 	list  []tailRef
 	free  []*chunk
-	index atomic.Pointer[[]tailRef]
+	index vsync.Pointer[[]tailRef]
 }
 
 func newTail(bytes, fileSize int64) *tail {

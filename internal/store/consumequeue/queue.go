@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/disk/blocksum"
 	"github.com/goddard-mq/goddard/internal/disk/segment"
@@ -24,7 +23,7 @@ type Queue struct {
 	ext   *extFiles      // nil: no ext units
 	sums  blocksum.Table // is empty in a packed queue, whose pages have their own checksums
 
-	remembered atomic.Pointer[rememberedUnits]
+	remembered vsync.Pointer[rememberedUnits]
 
 	mu       vsync.Mutex
 	first    int64  // number of the first unit, fillers included

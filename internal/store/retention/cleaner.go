@@ -102,16 +102,16 @@ type Cleaner struct {
 	manualRoundsLeft atomic.Int32
 	// keepReason says why the last call of Clean kept a log file that was due for removal. While the disk is full, the
 	// reason is added to the error that senders get.
-	keepReason atomic.Pointer[error]
+	keepReason vsync.Pointer[error]
 	// surveyed is the last result of Survey, or nil.
-	surveyed atomic.Pointer[survey]
+	surveyed vsync.Pointer[survey]
 	// timeline has the plausible times of the log files, including removed ones, as of the last round.
-	timeline atomic.Pointer[[]fileTime]
+	timeline vsync.Pointer[[]fileTime]
 	// removedEarly is the end of the last log file that this process has removed for lack of space.
 	removedEarly atomic.Int64
 	// removals finds out whether removed files free space. lastRemoval is when a log file was last removed, or nil.
 	removals    *reclaim.Watch
-	lastRemoval atomic.Pointer[time.Time]
+	lastRemoval vsync.Pointer[time.Time]
 
 	clockMu vsync.Mutex // guards clock
 	clock   ageClock

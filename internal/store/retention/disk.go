@@ -22,8 +22,8 @@ import (
 type disks struct {
 	// log is the usage of the log's file system. If the log is on several file systems, it is the usage of the one that
 	// is least full, because the log can grow as long as one of them has space.
-	log    atomic.Pointer[vfs.Usage]
-	queues atomic.Pointer[vfs.Usage]
+	log    vsync.Pointer[vfs.Usage]
+	queues vsync.Pointer[vfs.Usage]
 	// measureFault writes a warning, at most once a minute, when the disk usage of a commit log directory cannot be
 	// measured.
 	measureFault faultlog.Fault

@@ -17,7 +17,6 @@ import (
 	"log/slog"
 	"math/big"
 	"os"
-	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
@@ -25,6 +24,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/transport/identity"
 	"github.com/goddard-mq/goddard/internal/transport/resolve"
 	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // Config is the configuration of a Key.
@@ -42,9 +42,9 @@ type Config struct {
 // valid: servers then connect to each other without TLS, and nothing is refused.
 type Key struct {
 	file     string
-	ring     atomic.Pointer[ring] // nil without a shared key
-	dialer   resolve.Dialer       // see Config
-	checker  *identity.Checker    // see SetChecker
+	ring     vsync.Pointer[ring] // nil without a shared key
+	dialer   resolve.Dialer      // see Config
+	checker  *identity.Checker   // see SetChecker
 	tls      *tlsconfig.Endpoint
 	optional bool
 	log      *slog.Logger

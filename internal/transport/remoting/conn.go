@@ -17,6 +17,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/transport/admission"
 	"github.com/goddard-mq/goddard/internal/transport/nowait"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // Conn is a connection on which both sides may send requests.
@@ -48,9 +49,9 @@ type Conn struct {
 	watchdog *watchdog
 	ended    func()
 
-	remote atomic.Pointer[remoteAddr]
+	remote vsync.Pointer[remoteAddr]
 
-	requestEditor atomic.Pointer[func(*Command) *Command] // see SetRequestEditor
+	requestEditor vsync.Pointer[func(*Command) *Command] // see SetRequestEditor
 
 	closedHere atomic.Bool // see ClosedHere
 

@@ -8,16 +8,10 @@ import (
 	"errors"
 	"fmt"
 	"time"
-
-	"github.com/prometheus/client_golang/prometheus"
 )
 
 // expiresSoon is the time before the end of a certificate from which there is a warning.
 const expiresSoon = 7 * 24 * time.Hour
-
-var expiryDesc = prometheus.NewDesc("goddard_tls_certificate_expiry_timestamp_seconds",
-	"When a certificate from a file or the cluster's CA expires, in seconds since 1970. use is server, client, grpc, mirror, remote or ca.",
-	[]string{"use"}, nil)
 
 // FirstExpiry returns when the first certificate from a file expires, or the zero time if there is none.
 func (e *Endpoint) FirstExpiry() (first time.Time) {
@@ -29,19 +23,18 @@ func (e *Endpoint) FirstExpiry() (first time.Time) {
 	return first
 }
 
-// Describe implements prometheus.Collector.
-func (e *Endpoint) Describe(to chan<- *prometheus.Desc) { to <- expiryDesc }
-
-// Collect implements prometheus.Collector.
-func (e *Endpoint) Collect(to chan<- prometheus.Metric) {
+// Expiries returns when the certificates expire, by their use. The use of the cluster's CA is "ca".
+func (e *Endpoint) Expiries() map[string]time.Time {
+	ends := map[string]time.Time{}
 	for use, w := range e.pairs {
 		if pair := w.get(); pair != nil {
-			to <- prometheus.MustNewConstMetric(expiryDesc, prometheus.GaugeValue, float64(pair.Leaf.NotAfter.Unix()), use)
+			ends[use] = pair.Leaf.NotAfter
 		}
 	}
 	if end := e.AuthorityEnd(); !end.IsZero() {
-		to <- prometheus.MustNewConstMetric(expiryDesc, prometheus.GaugeValue, float64(end.Unix()), "ca")
+		ends["ca"] = end
 	}
+	return ends
 }
 
 // expiryWarnings returns the warnings for Open. Later ones are logged when the files are read again.

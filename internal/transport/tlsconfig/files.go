@@ -10,11 +10,11 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/text/textfile"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // file is a path, and the setting or flag that names it.
@@ -33,7 +33,7 @@ type watched[T any] struct {
 	interval time.Duration
 	log      *slog.Logger
 
-	value atomic.Pointer[T] // the last valid value; nil: there was none
+	value vsync.Pointer[T] // the last valid value; nil: there was none
 
 	mu     sync.Mutex // held while the files are read
 	read   time.Time
@@ -43,7 +43,7 @@ type watched[T any] struct {
 }
 
 // load reads the files, and reports whether the value has changed.
-func (w *watched[T]) load() (changed bool, err error) {
+func (w *watched[T]) load[_ vsync.OnUse]() (changed bool, err error) {
 	w.read = time.Now()
 	texts := make([][]byte, len(w.files))
 	for i, f := range w.files {
@@ -66,7 +66,7 @@ func (w *watched[T]) load() (changed bool, err error) {
 	return true, nil
 }
 
-func (w *watched[T]) names() string {
+func (w *watched[T]) names[_ vsync.OnUse]() string {
 	var names []string
 	for _, f := range w.files {
 		names = append(names, f.String())
@@ -75,7 +75,7 @@ func (w *watched[T]) names() string {
 }
 
 // get returns the last valid value, or nil. w may be nil. While a caller reads the files, others get the old value.
-func (w *watched[T]) get() *T {
+func (w *watched[T]) get[_ vsync.OnUse]() *T {
 	if w == nil {
 		return nil
 	}
@@ -88,7 +88,7 @@ func (w *watched[T]) get() *T {
 	return w.value.Load()
 }
 
-func (w *watched[T]) reloadLocked() {
+func (w *watched[T]) reloadLocked[_ vsync.OnUse]() {
 	switch changed, err := w.load(); {
 	case err != nil:
 		w.broken.FailedBecause(w.log, slog.LevelWarn, "cannot use the files for TLS; the certificates stay as they are", err)
@@ -101,7 +101,7 @@ func (w *watched[T]) reloadLocked() {
 }
 
 // newWarning returns the warning about the current value, unless the last call has returned it. w may be nil.
-func (w *watched[T]) newWarning() string {
+func (w *watched[T]) newWarning[_ vsync.OnUse]() string {
 	if w == nil || w.doubt == nil || w.value.Load() == nil {
 		return ""
 	}

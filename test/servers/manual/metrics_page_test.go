@@ -19,7 +19,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/goddard-mq/goddard/internal/access/audit"
-	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/access/quota"
 	"github.com/goddard-mq/goddard/internal/backup/schedule"
 	"github.com/goddard-mq/goddard/internal/broker"
@@ -32,9 +31,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/nameserver"
 	"github.com/goddard-mq/goddard/internal/node"
 	"github.com/goddard-mq/goddard/internal/node/judge"
+	"github.com/goddard-mq/goddard/internal/node/metrics"
 	"github.com/goddard-mq/goddard/internal/node/mirrorsite"
 	"github.com/goddard-mq/goddard/internal/proxy"
-	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
 )
 
 var update = flag.Bool("update", false, "write the reference pages in docs")
@@ -125,10 +124,10 @@ func allMetrics(t *testing.T) map[string]metric {
 	if err := c.Run(stopped); err != nil {
 		t.Error(err)
 	}
-	all.add(t, new(tlsconfig.Endpoint))
+	all.add(t, metrics.CertificateExpiries(nil))
 	all.add(t, audit.New(t.TempDir(), nil))
 	all.add(t, quota.NewLimiter(metadata.InMemory(), nil))
-	all.add(t, new(auth.Guard))
+	all.add(t, metrics.AccessRefusals(nil))
 	all.add(t, judge.New(judge.Deps{}))
 	all.add(t, usage.Metrics(nil))
 	all.add(t, clock.New(time.Now).Metric())

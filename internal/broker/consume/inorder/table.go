@@ -24,6 +24,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -58,7 +59,7 @@ type Deps struct {
 type Table struct {
 	d Deps
 	// watched has the facts of the groups that held no lock in the last round. The map is never modified.
-	watched atomic.Pointer[map[pair]*watch]
+	watched vsync.Pointer[map[pair]*watch]
 }
 
 type pair struct{ topic, group string }

@@ -50,7 +50,7 @@ type queue struct {
 	// contendedSince is the time since which pops have been waiting for a slow read from tiered storage, or nil. The
 	// first pop that has to wait sets it. The pop that is reading sets it to nil when it is done. All waiting pops give
 	// up once this time is more than maxContention ago (see taking.lockReading).
-	contendedSince atomic.Pointer[time.Time]
+	contendedSince vsync.Pointer[time.Time]
 	seen           observed
 	// users is the number of pops that are using this queue at this moment.
 	users atomic.Int32

@@ -125,7 +125,7 @@ type Service struct {
 
 	d         Deps
 	polls     polls
-	available atomic.Pointer[func(group, topic string)]
+	available vsync.Pointer[func(group, topic string)]
 
 	// started is true once Log.Start has succeeded.
 	started atomic.Bool

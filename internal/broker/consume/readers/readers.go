@@ -12,7 +12,6 @@ package readers
 
 import (
 	"slices"
-	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/broadcast"
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
@@ -21,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -31,7 +31,7 @@ type List struct {
 	Clients *group.Members
 	Offsets *offset.Table
 
-	parts atomic.Pointer[Parts]
+	parts vsync.Pointer[Parts]
 }
 
 // Parts holds the dependencies that need an open store.

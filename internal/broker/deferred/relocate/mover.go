@@ -7,12 +7,12 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 const (
@@ -45,7 +45,7 @@ type Mover struct {
 	d          Deps
 	requests   chan *request
 	current    *request // used by Free only
-	progressed atomic.Pointer[time.Time]
+	progressed vsync.Pointer[time.Time]
 
 	// Used by Run only.
 	fullEnd   int64 // end of the last file that had too many waiting messages

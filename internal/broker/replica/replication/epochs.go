@@ -12,7 +12,6 @@ import (
 	"io/fs"
 	"slices"
 	"strconv"
-	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
@@ -130,8 +129,8 @@ type EpochFile struct {
 	path   string
 	damage error
 
-	mu     vsync.Mutex            // held while the file is written
-	epochs atomic.Pointer[Epochs] // the list is replaced, never modified
+	mu     vsync.Mutex           // held while the file is written
+	epochs vsync.Pointer[Epochs] // the list is replaced, never modified
 }
 
 // OpenEpochs reads the file, and changes nothing on the disk. If the file is missing or damaged, OpenEpochs reads the

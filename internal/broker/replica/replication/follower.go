@@ -20,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -107,7 +108,7 @@ type Follower struct {
 	o      FollowerOptions
 	failed faultlog.Fault
 	// copying is the present connection to the master. It is nil until the two logs have been compared.
-	copying atomic.Pointer[connection]
+	copying vsync.Pointer[connection]
 	// diverged is true from an ErrOtherLog until the log is copied again.
 	diverged atomic.Bool
 	// refused holds the bytes that the log has last refused. Only the goroutine of Run uses it.

@@ -13,7 +13,6 @@ import (
 	"net"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/budget"
@@ -125,7 +124,7 @@ type Master struct {
 	// silent lists the connections that have not sent a report yet. The oldest is first.
 	silent []net.Conn
 	// followers lists the connected followers. A change replaces the list, so readers need no lock.
-	followers atomic.Pointer[[]*follower]
+	followers vsync.Pointer[[]*follower]
 }
 
 // NewMaster returns a Master without followers.

@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
@@ -39,7 +38,7 @@ type Inventory struct {
 	settingsPath string // see Options
 
 	// tracked holds the entries by path. It is nil until Track. Readers of other files use it to avoid the lock.
-	tracked atomic.Pointer[map[string]*entry]
+	tracked vsync.Pointer[map[string]*entry]
 
 	mu      vsync.Mutex // is held while a file is replaced or checked, and while the lines are written
 	entries []*entry

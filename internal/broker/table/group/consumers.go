@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/vsync"
@@ -68,7 +67,7 @@ func (c *Consumers) indexOf(clientID string) int {
 // consumerGroup is a group with members. It is removed from the table when the last one leaves.
 type consumerGroup struct {
 	name string
-	view atomic.Pointer[Consumers] // nil before the first member and after the last
+	view vsync.Pointer[Consumers] // nil before the first member and after the last
 
 	mu      vsync.Mutex
 	gone    bool // not in the table any more

@@ -56,7 +56,7 @@ func (t *Table) load() error {
 func (t *Table) replay(c change) error {
 	groups := staterecord.Entries[Config]{
 		Name:   func(g *Config) string { return g.GroupName },
-		Put:    t.stored.Restore,
+		Put:    func(c *Config) { t.stored.Restore(c) },
 		Delete: func(name string) { t.names.Delete(name) },
 	}
 	return c.Apply(groups, staterecord.Restrictions{Get: t.forbiddenOf, Set: t.setForbiddenLocked})

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/table/nametable"
@@ -94,7 +93,7 @@ type Table struct {
 	// creationSeqs holds the consumer groups that were created since Open. It maps a group's name to the sequence
 	// number (a uint64) of the journal entry that created the group. Table.Durable uses that number to check whether
 	// the group is on disk yet. Hold mu to change the map.
-	creationSeqs sync.Map
+	creationSeqs vsync.Map
 
 	missing Missing
 }
@@ -115,7 +114,7 @@ func Open(o Options) (*Table, error) {
 		ValidName: nametable.ValidGroup,
 		Encode:    t.encode,
 	})
-	t.View = t.stored
+	t.View = t.stored.View()
 	if err := t.load(); err != nil {
 		return nil, err
 	}

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"unsafe"
+
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 const parts = 1024
@@ -24,10 +26,10 @@ type core struct {
 
 	seed  maphash.Seed
 	count atomic.Int64
-	parts atomic.Pointer[[parts]part] // nil until the first name is stored, because many tables stay empty
+	parts vsync.Pointer[[parts]part] // nil until the first name is stored, because many tables stay empty
 
 	changes atomic.Uint64
-	sorted  atomic.Pointer[sorted] // as of the last call of sortedValues
+	sorted  vsync.Pointer[sorted] // as of the last call of sortedValues
 }
 
 // sorted has the values in the order of their names, after a number of changes.
@@ -38,7 +40,7 @@ type sorted struct {
 
 type part struct {
 	mu    sync.Mutex // held to replace names
-	names atomic.Pointer[map[string]value]
+	names vsync.Pointer[map[string]value]
 }
 
 func newCore() core { return core{seed: maphash.MakeSeed()} }

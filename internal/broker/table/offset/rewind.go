@@ -13,9 +13,10 @@ package offset
 // some time, and answers the pull of step 3 with the reset, too. Only the master's memory holds this state.
 
 import (
-	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 const (
@@ -44,7 +45,7 @@ type rewindKey struct {
 
 // rewinds holds the rewinds that the broker remembers.
 type rewinds struct {
-	byQueue sync.Map     // maps a rewindKey to a *rewind
+	byQueue vsync.Map    // maps a rewindKey to a *rewind
 	count   atomic.Int64 // size of byQueue; while it is 0, pulls skip the look-up
 }
 

@@ -114,10 +114,10 @@ type Table struct {
 	resetIDs    resetIDs
 	skips       skips.Record
 	// logEnd is nil until the broker is the master: see LeadSkips.
-	logEnd atomic.Pointer[func() int64]
+	logEnd vsync.Pointer[func() int64]
 
 	// watcher is nil until Watch is called. unreported holds the changed entries for ReportMoves, which holds reporting.
-	watcher    atomic.Pointer[Watcher]
+	watcher    vsync.Pointer[Watcher]
 	unreported feed
 	reporting  vsync.Mutex
 
@@ -127,9 +127,9 @@ type Table struct {
 	//   - uncounted is emptied by TakeAdvances, which passes the changes on to the statistics.
 	unrecorded, unsaved, uncounted feed
 	changed                        chan struct{}
-	liteChanged                    atomic.Pointer[func(queue, group string)]
-	lightChanged                   atomic.Pointer[func(queue string)]
-	removing                       atomic.Pointer[func(topic string)]
+	liteChanged                    vsync.Pointer[func(queue, group string)]
+	lightChanged                   vsync.Pointer[func(queue string)]
+	removing                       vsync.Pointer[func(topic string)]
 	commits                        atomic.Int64 // the number of commits since the table was opened
 	// pendingResets is the number of offset resets that no consumer has received yet.
 	pendingResets atomic.Int64
@@ -143,7 +143,7 @@ type Table struct {
 	writing vsync.Mutex
 	file    *statefile.Table
 	// saving holds the changed entries that are being written to the offset file at this moment.
-	saving atomic.Pointer[[]*entry]
+	saving vsync.Pointer[[]*entry]
 	// savingAt is the commit log position that is being written to the offset file, together with the offsets.
 	//
 	// Unlike RocketMQ, Goddard can also record offset changes in the commit log. After a restart, the broker loads the

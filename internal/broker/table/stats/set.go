@@ -16,6 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/table/nametable"
 	"github.com/goddard-mq/goddard/internal/observe/histogram"
 	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -123,8 +124,8 @@ var SizeBounds = histogram.Bounds{1 << 10, 4 << 10, 512 << 10, 1 << 20, 2 << 20,
 // puts are the counters of a topic, so that a message needs only one look-up.
 type puts struct {
 	nums, size *counter
-	sizes      [messageTypes]atomic.Pointer[histogram.Histogram] // nil: no message of the type
-	commits    atomic.Pointer[histogram.Histogram]               // time from half message to commit, s; nil: none
+	sizes      [messageTypes]vsync.Pointer[histogram.Histogram] // nil: no message of the type
+	commits    vsync.Pointer[histogram.Histogram]               // time from half message to commit, s; nil: none
 	rollbacks  atomic.Int64
 }
 
@@ -132,7 +133,7 @@ type puts struct {
 var CommitBounds = histogram.Bounds{5, 60, 600, 3600, 43200, 86400}
 
 // inUse returns the histogram in p, which it creates if there is none.
-func inUse(p *atomic.Pointer[histogram.Histogram]) *histogram.Histogram {
+func inUse(p *vsync.Pointer[histogram.Histogram]) *histogram.Histogram {
 	if h := p.Load(); h != nil {
 		return h
 	}

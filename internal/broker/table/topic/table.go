@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/table/nametable"
@@ -95,9 +94,9 @@ type Table struct {
 	full    faultlog.Fault // limits the log messages about reaching Options.Limit
 	hooks   Hooks          // set by SetHooks
 
-	retention atomic.Pointer[retentionTimes] // the cached result of retentionTimes
+	retention vsync.Pointer[retentionTimes] // the cached result of retentionTimes
 
-	refused atomic.Pointer[map[string]bool] // the names that RefuseSends was called with, or nil
+	refused vsync.Pointer[map[string]bool] // the names that RefuseSends was called with, or nil
 
 	// mu is held during each change of a topic, so that names, version and journal agree. Follow two rules:
 	//   - Hold mu while you make the change in memory and append it to the journal. The journal then has the changes in
@@ -139,7 +138,7 @@ func Open(o Options) (*Table, error) {
 		ValidName: nametable.ValidTopic,
 		Encode:    t.encode,
 	})
-	t.View = t.stored
+	t.View = t.stored.View()
 	if err := t.load(); err != nil {
 		return nil, err
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/table/nametable"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -58,7 +59,7 @@ type Options[V any] struct {
 	Encode func(w *bufio.Writer) error
 }
 
-// Table keeps named entries, with a data version, in a state file and its journal. It implements View.
+// Table keeps named entries, with a data version, in a state file and its journal.
 type Table[V any] struct {
 	o       Options[V]
 	file    *statefile.JournaledFile
@@ -116,7 +117,7 @@ func Load[V, F any, C Change](t *Table[V], l Loader[F, C]) error {
 
 // Restore stores an entry that a Loader has read. It skips an entry with an invalid name, for which Load logs a
 // warning.
-func (t *Table[V]) Restore(entry *V) {
+func (t *Table[V]) Restore[_ vsync.OnUse](entry *V) {
 	name := t.o.NameOf(entry)
 	if !t.o.ValidName(name) {
 		t.invalid.Add(name)
@@ -137,7 +138,7 @@ func Present[E any](decoded map[string]*E) iter.Seq2[string, *E] {
 }
 
 // Named returns the names of entries with the values that stored returns for them, as input for WriteTable.
-func (t *Table[V]) Named(entries []*V, stored func(*V) any) iter.Seq2[string, any] {
+func (t *Table[V]) Named[_ vsync.OnUse](entries []*V, stored func(*V) any) iter.Seq2[string, any] {
 	return func(yield func(string, any) bool) {
 		for _, entry := range entries {
 			if !yield(t.o.NameOf(entry), stored(entry)) {
@@ -148,12 +149,12 @@ func (t *Table[V]) Named(entries []*V, stored func(*V) any) iter.Seq2[string, an
 }
 
 // AdvanceLocked gives the table a new version, without a record in the journal.
-func (t *Table[V]) AdvanceLocked() { t.version.Advance(t.o.Now(), 0) }
+func (t *Table[V]) AdvanceLocked[_ vsync.OnUse]() { t.version.Advance(t.o.Now(), 0) }
 
 // AppendLocked gives the table a new version, and appends the change that changeAt returns for that version to the
 // journal. It then passes the encoded change to record, which may be nil. The journal comes first, because it must have
 // every change that record writes to the commit log. AppendLocked returns the number of the change in the journal.
-func (t *Table[V]) AppendLocked(changeAt func(protocol.DataVersion) Change, record func(change []byte)) uint64 {
+func (t *Table[V]) AppendLocked[_ vsync.OnUse](changeAt func(protocol.DataVersion) Change, record func(change []byte)) uint64 {
 	t.AdvanceLocked()
 	text := Encode(changeAt(t.version))
 	n := t.file.Append(text)
@@ -164,39 +165,47 @@ func (t *Table[V]) AppendLocked(changeAt func(protocol.DataVersion) Change, reco
 }
 
 // Durable reports whether the change with the number n is on disk. It takes no lock.
-func (t *Table[V]) Durable(n uint64) bool { return t.file.Durable(n) }
+func (t *Table[V]) Durable[_ vsync.OnUse](n uint64) bool { return t.file.Durable(n) }
 
 // WaitDurable blocks until the change with the number n is on disk. The caller must not hold Options.Lock.
-func (t *Table[V]) WaitDurable(n uint64) error { return t.file.WaitDurable(n) }
+func (t *Table[V]) WaitDurable[_ vsync.OnUse](n uint64) error { return t.file.WaitDurable(n) }
+
+// AllLocked is like All, for a caller that holds Options.Lock.
+func (t *Table[V]) AllLocked[_ vsync.OnUse]() (protocol.DataVersion, []*V) {
+	return t.version, t.o.Entries.Sorted()
+}
+
+// View returns the methods that the owner exports.
+func (t *Table[V]) View[_ vsync.OnUse]() View[V] { return view[V]{t} }
+
+// view implements View. Table itself does not, because each user of its owner would compile the methods again.
+type view[V any] struct{ *Table[V] }
 
 // Len implements View.
-func (t *Table[V]) Len() int { return t.o.Entries.Len() }
+func (t view[V]) Len() int { return t.o.Entries.Len() }
 
 // Version implements View.
-func (t *Table[V]) Version() protocol.DataVersion {
+func (t view[V]) Version() protocol.DataVersion {
 	t.o.Lock.Lock()
 	defer t.o.Lock.Unlock()
 	return t.version
 }
 
 // All implements View.
-func (t *Table[V]) All() (protocol.DataVersion, []*V) {
+func (t view[V]) All() (protocol.DataVersion, []*V) {
 	t.o.Lock.Lock()
 	defer t.o.Lock.Unlock()
 	return t.AllLocked()
 }
 
-// AllLocked is like All, for a caller that holds Options.Lock.
-func (t *Table[V]) AllLocked() (protocol.DataVersion, []*V) { return t.version, t.o.Entries.Sorted() }
-
 // Page implements View.
-func (t *Table[V]) Page(first, size int, known *protocol.DataVersion) (protocol.DataVersion, []*V, int) {
+func (t view[V]) Page(first, size int, known *protocol.DataVersion) (protocol.DataVersion, []*V, int) {
 	version, all := t.All()
 	return version, Page(all, version, first, size, known), len(all)
 }
 
 // After implements View.
-func (t *Table[V]) After(name string, limit int) (version protocol.DataVersion, part []*V, next string) {
+func (t view[V]) After(name string, limit int) (version protocol.DataVersion, part []*V, next string) {
 	version = t.Version() // takes the lock, and so waits for a change that is in progress
 	part, more := t.o.Entries.After(name, max(limit, 1))
 	if more {
@@ -206,10 +215,10 @@ func (t *Table[V]) After(name string, limit int) (version protocol.DataVersion, 
 }
 
 // File implements View.
-func (t *Table[V]) File() []byte { return statefile.Encoded(t.o.Encode) }
+func (t view[V]) File() []byte { return statefile.Encoded(t.o.Encode) }
 
 // Flush implements View.
-func (t *Table[V]) Flush() error {
+func (t view[V]) Flush() error {
 	if err := t.file.Flush(); err != nil {
 		return fmt.Errorf("save %s: %w", t.o.File.Content, err)
 	}
@@ -217,7 +226,7 @@ func (t *Table[V]) Flush() error {
 }
 
 // Close implements View.
-func (t *Table[V]) Close() error {
+func (t view[V]) Close() error {
 	if err := t.file.Close(); err != nil {
 		return fmt.Errorf("write %s: %w", t.o.File.Content, err)
 	}

@@ -11,7 +11,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -60,19 +59,19 @@ type Compactor struct {
 	d            Deps
 	id           string // of this run of the broker
 	segmentBytes int
-	store        atomic.Pointer[store.Store] // nil before Open
+	store        vsync.Pointer[store.Store] // nil before Open
 	catalog      catalog
 	leads        atomic.Bool
 	accepted     atomic.Bool // the catalog is not a lost or stale file, so the segments that it lacks are garbage
 	keeping      atomic.Bool
-	heldUntil    atomic.Pointer[time.Time]                // see hold
-	notKept      atomic.Pointer[map[store.QueueName]bool] // the queues whose last fetch has ended with errNotKept
-	starts       sync.Map                                 // physical offsets by topic, see RemoveBefore
-	shortage     atomic.Pointer[shortage]                 // the last one
+	heldUntil    vsync.Pointer[time.Time]                // see hold
+	notKept      vsync.Pointer[map[store.QueueName]bool] // the queues whose last fetch has ended with errNotKept
+	starts       vsync.Map                               // physical offsets by topic, see RemoveBefore
+	shortage     vsync.Pointer[shortage]                 // the last one
 	requests     chan *request
 	wake         chan struct{}
-	fault        atomic.Pointer[error] // of the last round
-	removed      atomic.Int64          // messages, by merges
+	fault        vsync.Pointer[error] // of the last round
+	removed      atomic.Int64         // messages, by merges
 
 	working vsync.Mutex // held while segments are written or removed
 	written int64       // bytes of segments since garbage was removed

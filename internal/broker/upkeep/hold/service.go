@@ -8,7 +8,6 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/readers"
@@ -18,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/diskshare"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -67,13 +67,13 @@ type Segments interface {
 // Service finds the holds of a broker. Its methods may be called concurrently, except those that retention calls.
 type Service struct {
 	d     Deps
-	parts atomic.Pointer[Parts]
+	parts vsync.Pointer[Parts]
 	// leadsSince is nil until the broker is the master, and has the progress of all groups.
-	leadsSince atomic.Pointer[time.Time]
-	surveyed   atomic.Pointer[survey]
-	unattended atomic.Pointer[unattended]
+	leadsSince vsync.Pointer[time.Time]
+	surveyed   vsync.Pointer[survey]
+	unattended vsync.Pointer[unattended]
 	// found has the holds that Wanted has found since the last survey, which saves the next survey from searching them.
-	found atomic.Pointer[[]*topicHolds]
+	found vsync.Pointer[[]*topicHolds]
 	scans scans
 	// attended has the holds that were found with a member. alive also has those that had lost nothing, and abandoned
 	// those that were found abandoned.

@@ -106,6 +106,7 @@ func (m *Metrics) RegisterGauges(src *Sources) error {
 	}
 	limit := &seriesLimit{max: src.MaxSeries, log: src.Logger}
 	all := []prometheus.Collector{
+		storeCollector{src.Store},
 		src.pendingTimerMetrics(),
 		src.trafficMetrics(limit),
 		src.connectionMetrics(limit),

@@ -15,6 +15,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/observe/histogram"
+	"github.com/goddard-mq/goddard/internal/observe/promhistogram"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -163,7 +164,7 @@ func (r *Route) read(d *prometheus.Desc, kind response, h *histogram.Histogram, 
 	if kind.oneway {
 		result = "oneway"
 	}
-	out <- h.Metric(latencyBounds, float64(time.Millisecond), d,
+	out <- promhistogram.Metric(h, latencyBounds, float64(time.Millisecond), d,
 		"remoting", r.request, code, strconv.FormatBool(kind.held), result)
 }
 

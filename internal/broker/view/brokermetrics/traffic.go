@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/goddard-mq/goddard/internal/broker/table/stats"
+	"github.com/goddard-mq/goddard/internal/observe/promhistogram"
 )
 
 // trafficMetrics returns a collector for the numbers and sizes of stored and delivered messages, by topic and group.
@@ -39,7 +40,7 @@ func (src *Sources) trafficMetrics(limit *seriesLimit) prometheus.Collector {
 				c <- counterOf(messagesIn, h.Count(stats.SizeBounds), labels...)
 				c <- counterOf(bytesIn, h.Sum(), labels...)
 				if i < maxDetailed {
-					c <- h.Metric(stats.SizeBounds, 1, size, labels...)
+					c <- promhistogram.Metric(h, stats.SizeBounds, 1, size, labels...)
 				}
 			}
 		}
@@ -93,7 +94,7 @@ func (src *Sources) transactionMetrics(limit *seriesLimit) prometheus.Collector 
 		for _, p := range atMost(limit, src.Stats.AllPuts(), func(p stats.Puts) [2]string { return [2]string{p.Topic} }) {
 			if p.Commits != nil {
 				c <- counterOf(commits, p.Commits.Count(stats.CommitBounds), p.Topic)
-				c <- p.Commits.Metric(stats.CommitBounds, 1, took, p.Topic)
+				c <- promhistogram.Metric(p.Commits, stats.CommitBounds, 1, took, p.Topic)
 			}
 			if p.Rollbacks > 0 {
 				c <- counterOf(rollbacks, p.Rollbacks, p.Topic)

@@ -5,7 +5,6 @@ package split
 
 import (
 	"maps"
-	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/store"
@@ -36,7 +35,7 @@ type Divider struct {
 	source Source
 
 	mu   vsync.Mutex // is held while gate is replaced
-	gate atomic.Pointer[gate]
+	gate vsync.Pointer[gate]
 }
 
 // gate says which families may be read now. It is never modified.

@@ -10,7 +10,6 @@ package clientclock
 
 import (
 	"log/slog"
-	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
@@ -36,7 +35,7 @@ type Table struct {
 	Logger *slog.Logger
 	Now    func() time.Time // returns the broker's time of day
 
-	clocks sync.Map // It has a *clock for each open Conn that has sent an old request.
+	clocks vsync.Map // It has a *clock for each open Conn that has sent an old request.
 	behind faultlog.Fault
 }
 

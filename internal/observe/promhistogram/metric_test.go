@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-package histogram
+package promhistogram
 
 import (
 	"strings"
@@ -10,23 +10,25 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
+
+	"github.com/goddard-mq/goddard/internal/observe/histogram"
 )
 
 type collector struct {
 	desc *prometheus.Desc
-	h    *Histogram
+	h    *histogram.Histogram
 }
 
-var bounds = Bounds{int64(time.Millisecond), int64(time.Second)}
+var bounds = histogram.Bounds{int64(time.Millisecond), int64(time.Second)}
 
 func (c collector) Describe(out chan<- *prometheus.Desc) { out <- c.desc }
 func (c collector) Collect(out chan<- prometheus.Metric) {
-	out <- c.h.Metric(bounds, 1e6, c.desc, "send")
+	out <- Metric(c.h, bounds, 1e6, c.desc, "send")
 }
 
 func TestHistogram(t *testing.T) {
 	t.Parallel()
-	var h Histogram
+	var h histogram.Histogram
 	for _, took := range []time.Duration{0, time.Millisecond, time.Millisecond + 1, time.Second, time.Minute} {
 		h.Observe(bounds, int64(took))
 	}
