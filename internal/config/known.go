@@ -68,7 +68,7 @@ var knownKeys = sync.OnceValue(func() map[string]*knownKey {
 	return known
 })
 
-// Known reports whether any release of RocketMQ from 4.9.0 to 5.5.0 has the key.
+// Known reports whether any release of RocketMQ from 4.9.0 to 5.5.1 has the key.
 func Known(key string) bool { return knownKeys()[key] != nil }
 
 // otherRoles lists the sections whose keys belong to another kind of process.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package interop tests the built binary with the official RocketMQ clients: Java 5.5.0 and 4.9.8, mqadmin and
+// Package interop tests the built binary with the official RocketMQ clients: Java 5.5.1 and 4.9.8, mqadmin and
 // rocketmq-client-go v2. The Java programs are in the directory "java", and need a JDK and Maven. Tests with several
 // clients in one group also use Goddard's own client.
 //

@@ -21,7 +21,7 @@ import (
 
 // The clients that a peer can use.
 const (
-	javaV5 = "java-5.5.0"
+	javaV5 = "java-5.5.1"
 	javaV4 = "java-4.9.8"
 	goV2   = "go-v2"
 	goSDK  = "sdk" // Goddard's own client

@@ -16,9 +16,15 @@
       <version>4.4.0</version>
     </dependency>
     <dependency>
+      <!-- Kafka would bring version 1.7, which does not find the logger of version 2. -->
+      <groupId>org.slf4j</groupId>
+      <artifactId>slf4j-api</artifactId>
+      <version>2.0.20</version>
+    </dependency>
+    <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-simple</artifactId>
-      <version>1.7.36</version>
+      <version>2.0.20</version>
     </dependency>
   </dependencies>
 </project>
