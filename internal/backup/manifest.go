@@ -31,7 +31,7 @@ type Manifest struct {
 	HasCA bool `json:"hasCA,omitempty"`
 	// KeysLeftOut is set if Secrets has only the passwords of the console, because a server without access control has refused the keys.
 	KeysLeftOut bool `json:"keysLeftOut,omitempty"`
-	// NameServer is nil if the name server was a Java server or of an older version.
+	// NameServer is nil if the name server was a Java server. Old backups lack it, too.
 	NameServer *protocol.NameServerState `json:"nameServer,omitempty"`
 }
 

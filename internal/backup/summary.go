@@ -24,7 +24,7 @@ func (m *Manifest) Summary() protocol.BackupSummary {
 }
 
 // Newest describes at most limit backups of a cluster, the newest first. It skips manifests that are damaged, from the future or in a cold storage class.
-// Backups without ids count by their name: during an upgrade, the masters may be of an older version.
+// Old backups have no ids, and count by their name.
 func Newest(ctx context.Context, a *archive.Archive, cluster Identity, limit int) (newest []protocol.BackupSummary, err error) {
 	list, err := names(ctx, a)
 	if err != nil && !errors.Is(err, archive.ErrNoArchive) {

@@ -26,7 +26,7 @@ func TestArgumentErrorsNameArgumentAndUsage(t *testing.T) {
 		"verify":                            "missing directory: goddard verify DIRECTORY",
 		"bench produce a b":                 `unexpected argument "b": goddard bench produce [TOPIC]`,
 		"status --watch 5s":                 `unexpected argument "5s": write --watch=5s`,
-		"status --watch=-1s":                "--watch=-1s: want a positive interval",
+		"status --watch=-1s":                `invalid argument "-1s" for "-w, --watch" flag: a duration cannot be negative`,
 		"status --from=":                    "--from=: want a time in the past",
 		"status --from 2999-01-01T00:00:00": "--from=2999-01-01T00:00:00: want a time in the past",
 		"status --from 1h --watch":          "--watch shows the present, and --from the past",

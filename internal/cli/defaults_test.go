@@ -10,7 +10,7 @@ import (
 
 func TestAllServersHaveTheSameDefaults(t *testing.T) {
 	t.Parallel()
-	for _, args := range []string{"server", "server -n 127.0.0.1:1", "server --defaults safe", "broker"} {
+	for _, args := range []string{"server", "server -n 127.0.0.1:1", "broker"} {
 		got := printed(t, append(strings.Fields(args), "--print-config", "--data", t.TempDir())...)
 		if got.code != exitOK || !strings.Contains(got.out, "\nholdUnreadMessages=true\n") {
 			t.Errorf("%s: exit code %d, and unread messages are not held: %s", args, got.code, got.err)
@@ -20,18 +20,10 @@ func TestAllServersHaveTheSameDefaults(t *testing.T) {
 
 func TestAskingForRocketMQsDefaultsNamesTheBlock(t *testing.T) {
 	t.Parallel()
-	for _, args := range []string{"server --defaults rocketmq", "broker --defaults rocketmq", "broker --set defaultSettings=rocketmq"} {
+	for _, args := range []string{"server --set defaultSettings=rocketmq", "broker --set defaultSettings=rocketmq"} {
 		got := printed(t, append(strings.Fields(args), "--print-config", "--data", t.TempDir())...)
 		if got.code == exitOK || !strings.Contains(got.err, `the block "RocketMQ's values"`) {
 			t.Errorf("%s: exit code %d: %s", args, got.code, got.err)
 		}
-	}
-}
-
-func TestVariableCannotAskForRocketMQsDefaults(t *testing.T) {
-	t.Setenv("GODDARD_DEFAULTS", "rocketmq")
-	got := printed(t, "server", "--print-config", "--data", t.TempDir())
-	if got.code == exitOK || !strings.Contains(got.err, `the block "RocketMQ's values"`) {
-		t.Errorf("exit code %d: %s", got.code, got.err)
 	}
 }

@@ -158,13 +158,6 @@ func TestAllFlagsRefuseMalformedValues(t *testing.T) {
 			if !found {
 				return
 			}
-			switch f.Name {
-			case "timeout", "watch", "progress", "settle": // Scripts for 1.0.0 may pass negative durations.
-				if err := f.Value.Set("-1s"); err != nil {
-					t.Errorf("%s --%s -1s: %v", cmd.CommandPath(), f.Name, err)
-				}
-				text = "soon"
-			}
 			if err := f.Value.Set(text); err == nil || strings.Contains(err.Error(), "1000") {
 				t.Errorf("%s --%s %s: %v", cmd.CommandPath(), f.Name, text, err)
 			}

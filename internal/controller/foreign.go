@@ -31,7 +31,7 @@ import (
 )
 
 // BroughtStore describes a store that has messages, at a server that wants to join. The body of CONTROLLER_JOIN is a
-// JSON list of these. Releases up to 1.3 ignore it.
+// JSON list of these.
 type BroughtStore struct {
 	// Group is the broker group that will use the store. It is "" for the first group of the cluster.
 	Group string `json:"group,omitempty"`

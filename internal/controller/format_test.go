@@ -31,7 +31,7 @@ func TestFormatsOfBrokers(t *testing.T) {
 			t.Errorf("%s: a current broker joins: %v", situation, err)
 		}
 	}
-	if err := v.checkFormat("a", dataformat.Full-1); err == nil {
+	if err := v.checkFormat("a", dataformat.Full); err == nil {
 		t.Error("a broker from before the previous release joins")
 	}
 	check("never heard of", 0, true)

@@ -74,11 +74,11 @@ func (s *State) changeMetadata(e *ChangeMetadata) error {
 
 // These times count from the moment at which this server joins a cluster that has no metadata yet.
 const (
-	// undecidedFor is how long the server waits for the metadata. After that, it assumes that another server is too old
-	// to share metadata.
+	// undecidedFor is how long the server waits for the metadata. After that, it decides changes alone until the
+	// cluster has some.
 	undecidedFor = 3 * time.Second
 	// foundersWait is how long the leader waits for the other servers that took part in creating the cluster, before it
-	// creates the metadata. These servers may run older versions.
+	// creates the metadata.
 	foundersWait = 10 * time.Second
 )
 

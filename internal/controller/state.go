@@ -54,8 +54,7 @@ type State struct {
 	// that mirror.
 	Mirror *Mirror `json:"mirror,omitempty"`
 
-	// Metadata holds topics, consumer groups, settings and users. It stays nil as long as any controller runs an older
-	// version of Goddard that does not have this field.
+	// Metadata holds topics, consumer groups, settings and users. It is nil until the first servers have joined.
 	Metadata *Metadata `json:"metadata,omitempty"`
 	// RefuseOlder keeps versions of Goddard that lack the field Metadata from loading this state. They would silently
 	// drop Metadata, and their state would differ from that of the other controllers. The field is set whenever
@@ -104,8 +103,8 @@ type Group struct {
 	// group. Otherwise it is "". It also becomes "" when the server is removed. The id has the same format as
 	// Replica.Server.
 	//
-	// The group's first election waits for this server, just as for the servers in Holders. Origin is needed besides
-	// Holders because earlier releases read only Origin.
+	// The group's first election waits for this server, just as for the servers in Holders. Old snapshots and
+	// events have only Origin.
 	Origin string `json:"origin,omitempty"`
 	// Holders lists the ids of the servers that already had messages of this broker group before the cluster was
 	// created. For example, a server ran broker-a alone, and then formed a cluster with two empty servers. Only the

@@ -58,8 +58,8 @@ func testRequestsOfStrangers(t *testing.T) {
 		}
 	}
 
-	tooOld := header.Of(&protocol.ControllerRaftHeader{ClusterID: "C", FromAddr: closed.Addr().String(), Format: dataformat.Full - 1})
-	if resp := call(servers[0].addr, &remoting.Command{Code: protocol.ControllerRaftMessage, Header: tooOld}); !strings.Contains(resp.Remark, "1.4.0 first") {
+	tooOld := header.Of(&protocol.ControllerRaftHeader{ClusterID: "C", FromAddr: closed.Addr().String(), Format: dataformat.Full})
+	if resp := call(servers[0].addr, &remoting.Command{Code: protocol.ControllerRaftMessage, Header: tooOld}); !strings.Contains(resp.Remark, "1.5.0 first") {
 		t.Errorf("a controller from before the previous release: code %d %s", resp.Code, resp.Remark)
 	}
 

@@ -54,7 +54,7 @@ func (u *upgrading) brokerReports(id int64, format int, ago time.Duration) {
 
 func TestWhatKeepsAnUpgradeFromFinishing(t *testing.T) {
 	t.Parallel()
-	const current, older = dataformat.Current, dataformat.Full
+	const current, older = dataformat.Current, dataformat.V10
 	startServer := protocol.UpgradeBlocker{Step: "start three:1 or remove it with 'goddard cluster remove'"}
 	startBroker := protocol.UpgradeBlocker{Step: "start three:2 or remove it from the group (its format is unknown)"}
 	for situation, row := range map[string]struct {

@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
-	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/kafka/backend"
 	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/wire/multiread"
@@ -62,9 +61,6 @@ func queried(ctx context.Context, call *backend.Call, asked *kmsg.ListOffsetsReq
 	var highest int32
 	for _, p := range asked.Partitions {
 		highest = max(highest, p.Partition)
-	}
-	if call.Format() < dataformat.V10 { // A master of the previous release has bounds only for numbered queues.
-		return call.Cluster.Numbered(ctx, stored, highest)
 	}
 	return call.Cluster.Queried(ctx, stored, highest)
 }

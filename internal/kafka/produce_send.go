@@ -104,10 +104,7 @@ func (p *production) sendJoined(ctx context.Context, batches []*sending) {
 	if first.err != nil {
 		return
 	}
-	err := errOvertakes
-	if !mayOvertake || first.request.call.HasSequences() {
-		err = p.send(ctx, batches, mayOvertake)
-	}
+	err := p.send(ctx, batches, mayOvertake)
 	for _, s := range batches {
 		switch {
 		case s.placed == s.count:

@@ -16,8 +16,8 @@ import (
 // each new connection to a broker. They are signed, and so cannot be combined into one.
 //
 // A new master inherits the members, but not their logins. Only a signed request lets it send transaction checks to a
-// producer that is idle. The repetition also serves brokers that inherit nothing: a restarted broker without replicas, a
-// new broker group, and releases before 1.2.
+// producer that is idle. The repetition also serves brokers that inherit nothing: a restarted broker without replicas, and
+// a new broker group.
 type presence struct {
 	mu       sync.Mutex
 	requests []*remoting.Command

@@ -72,8 +72,8 @@ func (t *routeTable) checkNamespaces(name string) error {
 	return nil
 }
 
-// warnIfMixing logs a warning if a broker registers without namespaces while other brokers have them. A server of an
-// earlier release cannot give that warning itself.
+// warnIfMixing logs a warning if a broker registers without namespaces while other brokers have them. A Java broker
+// cannot give that warning itself.
 func (h *brokerHandler) warnIfMixing(r *registration) {
 	if !r.namespaces && h.table.namespaceMode() == namespace.On {
 		h.mixing.Failed(h.log, slog.LevelWarn,

@@ -87,7 +87,7 @@ func (n *node) advertised() (addrs []string) {
 // that is the server with the backup, which has imported the restored CA before it changes the metadata.
 func (n *node) mayCreateCA() bool {
 	c := n.self.controller.Load()
-	return c != nil && c.Mirror().Leads && !c.Mirror().Follows() && c.Info().Format >= dataformat.V10
+	return c != nil && c.Mirror().Leads && !c.Mirror().Follows() && c.Info().Format >= dataformat.Full
 }
 
 // whyNoCA returns the reason for which this server knows no CA.
@@ -99,7 +99,7 @@ func (n *node) whyNoCA() string {
 		return "a mirror has the CA of its source, and has not received one"
 	case !n.cfg.requiresKey():
 		return "it needs --cluster-key-file at all servers, without --cluster-key-optional"
-	case c.Info().ID != "" && c.Info().Format < dataformat.V10:
+	case c.Info().ID != "" && c.Info().Format < dataformat.Full:
 		return "it gets one after 'goddard cluster upgrade finish'"
 	}
 	return "it gets one as soon as most of its servers have started"

@@ -5,7 +5,6 @@ package node
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"slices"
 	"time"
@@ -66,9 +65,6 @@ func readClock(ctx context.Context, client *remoting.Client, addr string) (r clo
 		return r, err
 	}
 	id, err := identity.Decode(resp)
-	if errors.Is(err, identity.ErrUnknownRequest) {
-		return r, clock.ErrNoTime
-	}
 	if r.Server, r.Machine = id.ID, time.UnixMicro(id.MachineTime); id.AgreedTime != 0 {
 		r.Agreed = time.UnixMicro(id.AgreedTime)
 	}

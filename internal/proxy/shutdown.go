@@ -78,7 +78,7 @@ func (s *Server) finishCalls() {
 // endLongPolls asks all connected brokers to answer the long polls of this endpoint.
 func (c *cluster) endLongPolls() {
 	for _, conn := range c.client.All() {
-		// Name servers and older brokers refuse the request. Shutdown abandons the long polls at such brokers.
+		// Name servers and Java brokers refuse the request. Shutdown abandons the long polls at such brokers.
 		conn.Go(&remoting.Command{Code: protocol.EndLongPolls}, lookupTimeout, func(*remoting.Command, error) {})
 	}
 }

@@ -334,7 +334,7 @@ func testResentDeadLettersAreKnownEverywhere(t *testing.T) {
 	}
 	for _, step := range []struct{ flags, want string }{
 		{"", "2 dead letters resent"},
-		{"--skip-resent", "0 dead letters resent"},
+		{"", "0 dead letters resent"},
 		{"--again --dry-run", "27 dead letters would be resent"},
 	} {
 		if out := c.admin("dlq resend billing --all --to-group " + step.flags); !strings.Contains("\n"+out, "\n"+step.want) {
@@ -343,7 +343,7 @@ func testResentDeadLettersAreKnownEverywhere(t *testing.T) {
 	}
 	c.admin("topic delete %DLQ%billing --yes")
 	dead(3)
-	if out := c.admin("dlq resend billing --all --to-group --skip-resent"); !strings.Contains(out, "\n3 dead letters resent") {
+	if out := c.admin("dlq resend billing --all --to-group"); !strings.Contains(out, "\n3 dead letters resent") {
 		t.Errorf("new dead letters at the offsets of deleted ones: %s", out)
 	}
 }

@@ -27,7 +27,7 @@ type Entry struct {
 	Repeats Repeats `json:"-"`
 }
 
-// Entry points. Entries without one are from the console of an earlier release.
+// Entry points. Old entries in a stored log have none, and are from the console.
 const (
 	ViaConsole  = "console" // its pages and its JSON API
 	ViaRemoting = "remoting"

@@ -89,7 +89,7 @@ func (d *Directory) roleAfterReset(name string, u *User, exists bool, initial Ro
 }
 
 // CheckNewLogin returns an error if a new user of the console would have the name of a user in a file, and not the rights that the file
-// gives. Log-only mode allows that, because earlier releases did with the same command line.
+// gives. Log-only mode allows that, because it refuses nothing.
 func (d *Directory) CheckNewLogin(name string) error {
 	if g := d.cfg.Guard; g != nil && !g.LogOnly() && !d.isStored(name) && d.checkNotInFile(name) != nil {
 		return Invalid("user %s is defined in an ACL file, whose users cannot log in to the console: choose another name", name)

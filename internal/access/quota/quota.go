@@ -63,7 +63,7 @@ type Listing struct {
 	Quotas []Quota `json:"quotas"`
 	Shared bool    `json:"shared"` // all servers of the cluster have the same quotas
 	Users  bool    `json:"users"`  // access control is on, so that requests have users
-	Groups bool    `json:"groups"` // the server applies the quotas of consumer groups
+	Groups bool    `json:"groups"` // is always true. The tools of 1.5.0 change no quota of a group otherwise.
 }
 
 const (

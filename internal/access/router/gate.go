@@ -240,9 +240,9 @@ const (
 // flagCarried is a bit in the flags of a forwarded request. It tells the master that the header fields with the
 // caller's identity were written by the forwarding replica, and not by the client.
 //
-// The flag protects against a forged identity while some replicas still run an earlier release:
+// The flag protects against a forged identity at a replica that does not call CarryIn, because its master may be Java:
 //  1. A client adds the identity fields to its own request.
-//  2. An old replica does not know these fields, and forwards them. But it never forwards a client's flags.
+//  2. The replica forwards all fields. But it never forwards a client's flags.
 //  3. The master sees that flagCarried is missing, and ignores the identity fields.
 const flagCarried = 1 << 16
 
@@ -302,8 +302,6 @@ func withoutCaller(fields header.Fields) header.Fields {
 //
 // Never send the result to a Java broker. A Java broker would include the added identity fields when it verifies the
 // client's signature. The client has not signed those fields, so the verification would fail.
-//
-// It is safe to send the result to a Goddard server of any release. Older releases ignore the identity fields.
 func (c Caller) Carry(fields header.Fields) header.Fields {
 	fields = withoutCaller(fields)
 	fields.Add(callerAddrField, c.Addr.String())

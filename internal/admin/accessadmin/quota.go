@@ -73,11 +73,6 @@ func ChangeQuota(ctx context.Context, a *admin.Conn, t admin.Target, c quota.Cha
 		return result, err
 	}
 	if c.Kind == quota.Group && !c.Delete {
-		for _, b := range masters { // one that does not answer gets the quota later, or fails below
-			if listing, err := userrequest.Ask[quota.Listing](ctx, a, b, &remoting.Command{Code: protocol.ListQuotas}, nil); err == nil && !listing.Groups {
-				return result, admin.Invalid("%s would ignore the rate of a consumer group: upgrade it first", b)
-			}
-		}
 		// Only a master knows the members, and refuses a quota that they would ignore.
 		if i := slices.IndexFunc(brokers, func(b admin.Broker) bool { return slices.Contains(masters, b) }); i > 0 {
 			brokers[0], brokers[i] = brokers[i], brokers[0]

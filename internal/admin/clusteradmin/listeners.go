@@ -85,7 +85,7 @@ func listenerServers(ctx context.Context, a *admin.Conn) ([]string, error) {
 	return slices.Sorted(slices.Values(addrs)), err
 }
 
-// readListeners decodes a response. The list is empty for a server that lacks the requested listener, or is too old to have any.
+// readListeners decodes a response. The list is empty for a server that lacks the requested listener, or runs RocketMQ.
 func readListeners(resp *remoting.Command, err error) (list protocol.ListenerList, _ error) {
 	switch {
 	case admin.IsCode(err, protocol.QueryNotFound), admin.IsCode(err, protocol.RequestCodeNotSupported):

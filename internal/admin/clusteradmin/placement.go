@@ -20,9 +20,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// ErrNoPlacement is returned if the leader of the controllers is of a version without placement.
-var ErrNoPlacement = errors.New("the leader of the controllers does not know placement: upgrade all servers")
-
 // Placement returns which servers have which broker groups. It waits for an election of the controllers.
 func Placement(ctx context.Context, a *admin.Conn) (p *protocol.Placement, err error) {
 	err = whileNoLeader(ctx, a, func() error {
@@ -58,7 +55,7 @@ func whileNoLeader(ctx context.Context, a *admin.Conn, request func() error) err
 		if answered && refused.Code == protocol.ControllerInvalidRequest {
 			return errors.New(refused.Remark)
 		}
-		if err == nil || errors.Is(err, ErrNoController) || errors.Is(err, ErrNoPlacement) || time.Now().After(end) ||
+		if err == nil || errors.Is(err, ErrNoController) || time.Now().After(end) ||
 			answered && refused.Code != protocol.ControllerNotLeader && refused.Code != protocol.SystemBusy {
 			return err
 		}
@@ -69,9 +66,6 @@ func whileNoLeader(ctx context.Context, a *admin.Conn, request func() error) err
 }
 
 func placementIn(resp *remoting.Command, err error) (*protocol.Placement, error) {
-	if admin.IsCode(err, protocol.RequestCodeNotSupported) {
-		return nil, ErrNoPlacement
-	}
 	if err != nil {
 		return nil, err
 	}

@@ -89,7 +89,7 @@ func askAboutScrub(ctx context.Context, a *admin.Conn, b admin.Broker, code int3
 	req := &remoting.Command{Code: code}
 	status, err := admin.Fetch[protocol.ScrubStatus](ctx, a, b.Addr, req, fmt.Sprintf("the status of scrubbing at %s", b))
 	if protocol.HasCode(err, protocol.RequestCodeNotSupported) {
-		err = errors.New("this version cannot scrub: upgrade the server")
+		err = errors.New("a Java broker cannot scrub")
 	}
 	if err != nil {
 		return Scrub{Broker: b, Err: err}

@@ -28,7 +28,7 @@ type Witness struct {
 	Error string    `json:"error,omitempty"` // is why it has not answered
 }
 
-// ErrNoKeyUse is the error of a server that runs RocketMQ or an earlier release.
+// ErrNoKeyUse is the error of a server that runs RocketMQ.
 var ErrNoKeyUse = errors.New("it does not record the use of keys")
 
 // KeyUse returns when and from where the keys of all users were last used. What cannot be asked is no error: see

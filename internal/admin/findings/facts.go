@@ -244,8 +244,8 @@ func checkEachGroup(ctx context.Context, a *admin.Conn, t admin.Target, names []
 	return all, err
 }
 
-// Reports returns the report of each server that has one of the nodes. It leaves out RocketMQ, earlier releases, and
-// servers that do not respond.
+// Reports returns the report of each server that has one of the nodes. It leaves out RocketMQ, and servers
+// that do not respond.
 func Reports(ctx context.Context, a *admin.Conn, infos []clusteradmin.NodeInfo, q Query) []Report {
 	var addrs []string
 	for _, n := range infos {

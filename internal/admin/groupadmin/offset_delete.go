@@ -64,7 +64,7 @@ func DeleteOffsets(ctx context.Context, a *admin.Conn, plan *OffsetDeletion) ([]
 func (d *OffsetDeletion) send(ctx context.Context, a *admin.Conn, b admin.Broker, code int32) (*remoting.Command, error) {
 	resp, err := a.ChangeMaster(ctx, &b, &remoting.Command{Code: code, Header: header.Of(&d.DeleteOffsetsHeader)})
 	if admin.IsCode(err, protocol.RequestCodeNotSupported) {
-		err = fmt.Errorf("%w: Java brokers and Goddard up to 1.2 cannot delete offsets. Use 'goddard offset skip'", err)
+		err = fmt.Errorf("%w: Java brokers cannot delete offsets. Use 'goddard offset skip'", err)
 	}
 	return resp, err
 }

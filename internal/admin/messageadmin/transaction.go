@@ -86,9 +86,6 @@ func transactionsAt(ctx context.Context, a *admin.Conn, b admin.Broker, q *Trans
 		if err != nil {
 			return found, err
 		}
-		if list.GivenUp != q.GivenUp {
-			return nil, errNoGivenUpList
-		}
 		for i := range list.Transactions {
 			t := &list.Transactions[i]
 			from = t.QueueOffset + 1

@@ -3,7 +3,7 @@
 
 package messagestory
 
-// Brokers of RocketMQ, and of Goddard before 1.3, do not know protocol.FindCopies.
+// Java brokers do not know protocol.FindCopies.
 
 import (
 	"cmp"

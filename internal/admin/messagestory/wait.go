@@ -84,7 +84,7 @@ func (t *Teller) examineWait(ctx context.Context, w *Copy, copies []*Copy) (ende
 			Topic:    w.Target,
 			UniqueID: w.ID,
 			Slot:     w.Due,
-			From:     due.Add(-2 * time.Second), // An earlier release lists all messages of this time.
+			From:     due.Add(-2 * time.Second), // The broker may list all messages of this time.
 			Until:    due.Add(2 * time.Second),
 		})
 		if len(timers) > 0 {

@@ -24,7 +24,7 @@ type Queue = protocol.NumberedQueue
 const (
 	// ErrUnsupported is returned for lite, BatchCQ and system topics, and for a topic with too many queues.
 	ErrUnsupported = protocol.ErrNotNumberable
-	// ErrUpgrade is returned by Ensure until the upgrade to data format 9 is finished.
+	// ErrUpgrade is returned by Ensure until the upgrade from RocketMQ or from data format 4 is finished.
 	ErrUpgrade = protocol.ErrNumbersUpgrade
 )
 

@@ -74,7 +74,7 @@ func planPurge(ctx context.Context, a *admin.Conn, t admin.Target, request proto
 		return BrokerPurge{b, plan}, err
 	})
 	if err != nil {
-		return nil, oldBrokersFirst(err)
+		return nil, javaBrokersFirst(err)
 	}
 	all = slices.DeleteFunc(all, BrokerPurge.isZero)
 	if len(all) == 0 {
@@ -85,9 +85,9 @@ func planPurge(ctx context.Context, a *admin.Conn, t admin.Target, request proto
 
 var errCannotPurge = errors.New("a Java broker cannot purge topics")
 
-// oldBrokersFirst reduces the failure of a plan to the brokers that are too old, if there are any. The other brokers
+// javaBrokersFirst reduces the failure of a plan to the Java brokers, if there are any. The other brokers
 // advise finishing the upgrade, which is not possible yet.
-func oldBrokersFirst(err error) error {
+func javaBrokersFirst(err error) error {
 	all, ok := errors.AsType[*admin.PartialError](err)
 	if !ok || !errors.Is(err, errCannotPurge) {
 		return err

@@ -18,7 +18,7 @@ func TestPurgeNamesOneStepOfTheUpgrade(t *testing.T) {
 		unfinished:     "plan: a, b: finish the upgrade",
 	} {
 		err := &admin.PartialError{Op: "plan", Failed: []string{"a", "b"}, Errs: []error{unfinished, second}}
-		if got := oldBrokersFirst(err).Error(); got != want {
+		if got := javaBrokersFirst(err).Error(); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -87,7 +87,7 @@ func (h *Sender) scheduleHalf(s *sending, level int) (err error) {
 	if err != nil {
 		return err
 	}
-	if due > now && h.d.Format.Finished() < dataformat.V10 { // An earlier release would deliver it at the commit.
+	if due > now && h.d.Format.Finished() < dataformat.V10 { // A Java broker would deliver it at the commit.
 		return protocol.Errorf(protocol.MessageIllegal, "a message in a transaction cannot have a delay: %v", dataformat.ErrNotFinished)
 	}
 	s.due = max(due, 1)

@@ -5,7 +5,6 @@ package clustercmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -53,7 +52,7 @@ func newClusterRemove() *cobra.Command {
 				return r.Explain(err)
 			}
 			switch p, err := clusteradmin.Placement(cmd.Context(), a); {
-			case errors.Is(err, clusteradmin.ErrNoPlacement), err == nil && (p.Replicas == 0 || p.Server(server) == nil):
+			case err == nil && (p.Replicas == 0 || p.Server(server) == nil):
 				return r.removeStopped(cmd, a, server)
 			case err != nil:
 				return r.Explain(err)

@@ -51,9 +51,6 @@ func newMirrorPromote() *cobra.Command {
 			if f.force && f.undo {
 				return command.Usagef("--force and --undo exclude each other: a promotion cannot be undone")
 			}
-			if f.cutover.Settle < 0 {
-				return command.Usagef("--settle is %v: want 0 or more", f.cutover.Settle)
-			}
 			a, done, err := f.Open()
 			if err != nil {
 				return err

@@ -21,7 +21,7 @@ func ParseValues(cmd *cobra.Command) {
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
 		switch f.Value.Type() {
 		case "duration", "float64", "int", "int32", "int64", "uint", "uint32":
-			f.Value = typedValue{Value: f.Value, flag: f.Name}
+			f.Value = typedValue{f.Value}
 			if f.DefValue == "0s" {
 				f.DefValue = "0" // which the help leaves out
 			}
@@ -33,16 +33,7 @@ func ParseValues(cmd *cobra.Command) {
 }
 
 // typedValue passes a value to pflag in Go's syntax.
-type typedValue struct {
-	pflag.Value
-	flag string // the name of the flag
-}
-
-// mayBeNegative reports whether a flag accepts a negative duration. Such a value selects the default of --timeout, and
-// turns the other flags off. A command that has no use for the value refuses the value itself.
-func mayBeNegative(flag string) bool {
-	return flag == "timeout" || flag == "watch" || flag == "progress" || flag == "settle"
-}
+type typedValue struct{ pflag.Value }
 
 func (v typedValue) Set(text string) error {
 	var parsed any
@@ -64,7 +55,7 @@ func (v typedValue) Set(text string) error {
 		}
 		return err
 	}
-	if d, ok := parsed.(time.Duration); ok && d < 0 && !mayBeNegative(v.flag) {
+	if d, ok := parsed.(time.Duration); ok && d < 0 {
 		return errors.New("a duration cannot be negative")
 	}
 	if v.Value.Set(fmt.Sprint(parsed)) != nil {

@@ -60,9 +60,6 @@ func newDLQResend() *cobra.Command {
 			"  goddard dlq resend billing --id 7F0000010EBB18B4AAC216E8B7B10000 --to-topic\n" +
 			"  goddard dlq resend billing --from 2h --to-group --dry-run",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if f.again && cmd.Flags().Changed("skip-resent") {
-				return errors.New("--again cannot be used together with --skip-resent")
-			}
 			sel, err := f.check(time.Now())
 			if err != nil {
 				return err
@@ -83,8 +80,6 @@ func newDLQResend() *cobra.Command {
 	flags.BoolVar(&f.toTopic, "to-topic", false, "send to the original topics, for all groups")
 	flags.Float64Var(&f.rate, "rate", 0, "maximum number of messages per second (default: no limit)")
 	flags.BoolVar(&f.again, "again", false, "also send dead letters that were resent before")
-	flags.Bool("skip-resent", true, "leave out dead letters that were resent before, which is the default")
-	_ = flags.MarkHidden("skip-resent") // The flag exists.
 	flags.BoolVar(&f.dryRun, "dry-run", false, "print what would be sent, without sending")
 	return cmd
 }

@@ -143,9 +143,6 @@ func (f *serverFlags) addTo(cmd *cobra.Command, r roles) {
 				"group are placed in different racks")
 		f.mirror.addTo(flags)
 	}
-	if r.broker {
-		defaultsFlag{}.addTo(flags)
-	}
 	if r.controller {
 		flags.StringVar(&f.controllerListen, "controller-listen", defaultControllerListen,
 			"`HOST:PORT` on which the controller listens; HOST defaults to --listen")
@@ -236,8 +233,7 @@ func (f *serverFlags) fromEnvironment(flags *pflag.FlagSet, environ []string) (n
 	}
 	f.byEnv = map[string]bool{}
 	flags.VisitAll(func(flag *pflag.Flag) {
-		hidden := flag.Hidden && flag.Value != defaultsFlag{}
-		if flag.Name == "help" || flag.Name == "set" || hidden || err != nil {
+		if flag.Name == "help" || flag.Name == "set" || flag.Hidden || err != nil {
 			return
 		}
 		name := config.EnvName(flag.Name)

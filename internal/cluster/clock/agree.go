@@ -23,8 +23,7 @@ func (s sample) nearest(shown, target time.Time) time.Time {
 type poll struct {
 	machine time.Time // of this server
 	samples []sample
-	clocks  int  // of all servers that report a time: this one, and peers whether or not they have answered
-	partial bool // the cluster also has servers that report no time
+	clocks  int // of this server and of its peers, whether or not they have answered
 }
 
 // agree returns the agreed time, and whether it is settled. The arguments are the values before the poll.
@@ -50,16 +49,11 @@ func (p *poll) agree(agreed time.Time, settled bool) (time.Time, bool) {
 	slices.SortFunc(times, time.Time.Compare)
 	// Most clocks show earliest or later, and most show latest or earlier, whatever the silent ones show.
 	earliest, latest := times[len(times)-majority], times[majority-1]
-	switch {
-	case p.clocks == 1:
-		return p.machine, false
-	case settled || latest.Sub(earliest) < Tolerance:
+	if settled || latest.Sub(earliest) < Tolerance {
 		// Correct the agreed time only as far as a majority of the clocks requires. For example, if three machines show
 		// 10:00, 10:05 and 10:20, an agreed time of 10:00 becomes 10:05. It moves no further, because only a minority
 		// is ahead of 10:05. With an odd number of machines that all answer, the result is the median of their clocks.
 		return clamp(agreed, earliest, latest), true
-	case p.partial: // the servers that could decide still follow their machines, too
-		return agreed, false
 	}
 	// The clocks disagree, and this server cannot tell which time is right. Use the earlier time, which does less harm.
 	// With a time that is ahead, delayed messages would be delivered too early, and old messages would be deleted too

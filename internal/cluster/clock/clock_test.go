@@ -20,7 +20,7 @@ import (
 // server is a Clock with a machine that a script controls.
 type server struct {
 	offset, delay atomic.Int64 // of its machine time; of its responses
-	cut, old      atomic.Bool
+	cut           atomic.Bool
 	clock         atomic.Pointer[Clock] // nil: it does not run
 	stop          func()
 
@@ -52,10 +52,7 @@ func start(t *testing.T, all []server, i int) {
 	ask := func(ctx context.Context, addr string) (Reading, error) {
 		peer := &all[addr[0]-'0']
 		running := peer.clock.Load()
-		switch {
-		case peer.old.Load():
-			return Reading{}, ErrNoTime
-		case running == nil || s.cut.Load() || peer.cut.Load():
+		if running == nil || s.cut.Load() || peer.cut.Load() {
 			<-ctx.Done()
 			return Reading{}, ctx.Err()
 		}
@@ -66,7 +63,6 @@ func start(t *testing.T, all []server, i int) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
-	s.old.Store(false)
 	s.clock.Store(c)
 	running.Go(func() {
 		c.Run(ctx, Peers{Self: strconv.Itoa(i), Addrs: func() []string { return addrs }, Ask: ask}, slog.New(slog.NewTextHandler(s, nil)))
@@ -99,8 +95,6 @@ func runScript(t *testing.T, servers int, script string) {
 				s.delay.Store(int64(value))
 			case "cut", "heal":
 				s.cut.Store(words[0] == "cut")
-			case "old":
-				s.old.Store(true)
 			case "shows":
 				got = time.Until(s.clock.Load().Now())
 			case "offset":
@@ -144,8 +138,6 @@ func TestAgreedTime(t *testing.T) {
 		{"slow responses move nothing", 3, "delay 12 1500ms; " + three + "shows 012 0; set 0 1h; wait; shows 012 0"},
 		{"responses that take longer than a round count", 3, three + "delay 1 1500ms; stop 2; set 01 -1h; wait; logs 0 jumped"},
 		{"a single server", 1, "start 0; wait; set 0 1h; shows 0 1h; wait; offset 0 0; logs 0 jumped; set 0 0; shows 0 0"},
-		{"an upgrade that begins with the wrong clock", 3, "old 012; set 0 -1h; start 0; wait; shows 0 -1h; start 1; wait; shows 1 0; start 2; wait; shows 012 0"},
-		{"a jump after two of three are upgraded", 3, "old 2; start 01; wait; set 0 1h; wait; shows 01 0"},
 	} {
 		t.Run(tt.name, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { runScript(t, tt.servers, tt.script) }) })
 	}

@@ -5,9 +5,7 @@ package clock
 
 import (
 	"context"
-	"errors"
 	"log/slog"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -23,10 +21,6 @@ const (
 	askTimeout    = 2 * time.Second
 )
 
-// ErrNoTime is returned by Peers.Ask for a server of an older release, which does not know the request. Such a server
-// is left out when the clocks are compared.
-var ErrNoTime = errors.New("the server does not report its time")
-
 // Peers is how a Clock reaches the other servers.
 type Peers struct {
 	Self  string          // id of this server
@@ -41,15 +35,14 @@ type rounds struct {
 	log         *slog.Logger
 	markChecked func()
 
-	mu               sync.Mutex      // guards the following fields and all polls; held while Clock.state is replaced
-	timeless         map[string]bool // addresses whose last answer was ErrNoTime
-	heard            bool            // most servers have answered in some round
+	mu               sync.Mutex // guards the following fields and all polls; held while Clock.state is replaced
+	heard            bool       // most servers have answered in some round
 	wrong, undecided faultlog.Fault
 }
 
 // Run compares the clock with those of the peers until ctx ends. It is called once.
 func (c *Clock) Run(ctx context.Context, peers Peers, log *slog.Logger) {
-	r := &rounds{Clock: c, peers: peers, log: log, timeless: map[string]bool{}, markChecked: sync.OnceFunc(func() { close(c.checked) })}
+	r := &rounds{Clock: c, peers: peers, log: log, markChecked: sync.OnceFunc(func() { close(c.checked) })}
 	var running sync.WaitGroup
 	defer running.Wait()
 	for {
@@ -80,7 +73,7 @@ func (r *rounds) round(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	began, p := time.Now(), &poll{machine: r.machine().Round(0)}
+	began, p := time.Now(), &poll{machine: r.machine().Round(0), clocks: 1 + len(addrs)}
 	var asking sync.WaitGroup
 	for _, addr := range addrs {
 		asking.Go(func() {
@@ -88,15 +81,9 @@ func (r *rounds) round(ctx context.Context) {
 			half := time.Since(began) / 2
 			r.mu.Lock()
 			defer r.mu.Unlock()
-			switch {
-			case errors.Is(err, ErrNoTime):
-				r.timeless[addr] = true
-			case err == nil:
-				delete(r.timeless, addr)
+			if err == nil {
 				r.addLocked(p, reading, half)
 			}
-			maps.DeleteFunc(r.timeless, func(addr string, _ bool) bool { return !slices.Contains(addrs, addr) })
-			p.clocks, p.partial = 1+max(len(addrs)-len(r.timeless), len(p.samples)), len(r.timeless) > 0
 			r.decideLocked(p, began)
 		})
 	}

@@ -16,12 +16,12 @@
 //     assumed to understand only Base.
 //   - A peer is a member that has a replication connection to this broker.
 //
-// For example, an upgrade from format 9 to format 10 raises the three numbers one after the other:
+// For example, an upgrade from format 10 to format 11 raises the three numbers one after the other:
 //
 //	event                                    constant Current   finished format   stored format
-//	the new binary starts                    10                 9                 9
-//	the upgrade finishes                     10                 10                9
-//	before the first record of the new kind  10                 10                10
+//	the new binary starts                    11                 10                10
+//	the upgrade finishes                     11                 11                10
+//	before the first record of the new kind  11                 11                11
 //
 // RocketMQ has nothing like this package, and a Java broker ignores the files that this package writes. The page
 // docs/internals/formats/version.md describes them.

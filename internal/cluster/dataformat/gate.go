@@ -123,7 +123,7 @@ func (g *Gate) writeLocked(directory, records int) error {
 func (g *Gate) Finished() int {
 	finished := max(int(g.finished.Load()), g.Directory())
 	if finished > Reversible {
-		return max(finished, Full)
+		return max(finished, V10)
 	}
 	return Reversible
 }
@@ -186,8 +186,8 @@ func (g *Gate) Possible(version int) bool {
 }
 
 // allUnderstand reports whether every broker that can be a member understands a format. Above Base the group has no Java
-// broker, and CheckRelease refuses each release that lacks Full.
-func (g *Gate) allUnderstand(version int) bool { return g.Stored() > Base && version <= Full }
+// broker, and CheckRelease refuses each release that lacks V10.
+func (g *Gate) allUnderstand(version int) bool { return g.Stored() > Base && version <= V10 }
 
 // FinishAndRaise is like Require for a master that finishes the upgrade. After an error, nothing has changed.
 func (g *Gate) FinishAndRaise(version int) error {

@@ -145,16 +145,16 @@ func TestPeerHoldsBackOnlyFormatsThatItLacks(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t)
 	g.o.HadPeers = true
-	g.admit(g.open(), "10.0.0.2:4000", Full)()
+	g.admit(g.open(), "10.0.0.2:4000", V10)()
 	g.allowed(g.open())
-	if err := g.open().FinishAndRaise(V10); !errors.Is(err, ErrNotAll) || !strings.Contains(err.Error(), "10.0.0.2") {
+	if err := g.open().FinishAndRaise(V11); !errors.Is(err, ErrNotAll) || !strings.Contains(err.Error(), "10.0.0.2") {
 		t.Errorf("with a peer of the previous release that is away: %v", err)
 	}
 }
 
 func TestFormatsBetweenTheLevels(t *testing.T) {
 	t.Parallel()
-	for stored, finished := range map[int]int{3: Reversible, 4: Reversible, 5: Full, 8: Full, 9: Full, 10: V10} {
+	for stored, finished := range map[int]int{3: Reversible, 4: Reversible, 5: V10, 8: V10, 9: V10, 10: V10} {
 		g := newGroup(t)
 		g.err = errors.New("nobody answers")
 		if err := Mark(vfs.OS, g.o.Root, stored); err != nil {
@@ -177,9 +177,9 @@ func TestFormatsBetweenTheLevels(t *testing.T) {
 func TestOnlyJavaAndThePreviousReleaseAreAdmitted(t *testing.T) {
 	t.Parallel()
 	gate := newGroup(t).open()
-	for format, admitted := range map[int]bool{Base: true, 3: false, 8: false, Full: true, Current: true} {
+	for format, admitted := range map[int]bool{Base: true, 3: false, Full: false, V10: true, Current: true} {
 		_, err := gate.Admit("10.0.0.2:4000", format)
-		if (err == nil) != admitted || (err != nil && !strings.Contains(err.Error(), "upgrade the cluster to 1.4.0 first")) {
+		if (err == nil) != admitted || (err != nil && !strings.Contains(err.Error(), "upgrade the cluster to 1.5.0 first")) {
 			t.Errorf("format %d: %v", format, err)
 		}
 	}

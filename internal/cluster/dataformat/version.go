@@ -26,7 +26,8 @@ const (
 	Reversible = 4
 	// Full is the format of a directory that Java cannot take back.
 	Full = 9
-	// V10 is the format of version 1.5.
+	// V10 adds Kafka's groups and the notes on offsets. Every server that can run beside this one understands it, so a
+	// broker that may write Full may also write V10.
 	V10 = 10
 	// V11 adds all kinds of state records that OfState does not name.
 	V11 = 11
@@ -34,13 +35,13 @@ const (
 	Current = V11
 )
 
-// previousRelease is the oldest release that can run beside this one. It is the first that understands Full.
-const previousRelease = "1.4.0"
+// previousRelease is the oldest release that can run beside this one. It is the first that understands V10.
+const previousRelease = "1.5.0"
 
 // CheckRelease returns an error if a server that reports a format runs a release of Goddard that is too old to work with
 // this one.
 func CheckRelease(reported int) error {
-	if reported > Base && reported < Full {
+	if reported > Base && reported < V10 {
 		return fmt.Errorf("a server with a version before %s (data format %d) cannot work with one of this version: "+
 			"upgrade the cluster to %[1]s first, or stop all servers and upgrade them together", previousRelease, reported)
 	}

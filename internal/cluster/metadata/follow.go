@@ -32,8 +32,8 @@ type Cluster interface {
 	ChangeMetadata(ctx context.Context, c *Change) (revision int64, err error)
 }
 
-// ErrNotShared means that a server of the cluster has a version without metadata.
-var ErrNotShared = errors.New("the cluster shares no metadata until all of its servers are upgraded")
+// ErrNotShared means that a new cluster has not created its table yet.
+var ErrNotShared = errors.New("the cluster shares no metadata until its first servers have joined")
 
 // followRetry is the time after which a failed import or write is repeated.
 const followRetry = 500 * time.Millisecond

@@ -4,9 +4,9 @@
 package api
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
@@ -199,15 +199,7 @@ func (o *Operation) readJSON(body []byte, in any, now time.Time) (url.Values, er
 
 // decodeStrictly is like json.Unmarshal, but refuses unknown fields.
 func decodeStrictly(body []byte, in any) error {
-	decoder := json.NewDecoder(bytes.NewReader(body))
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(in); err != nil {
-		return err
-	}
-	if len(bytes.Trim(body[decoder.InputOffset():], " \t\r\n")) > 0 {
-		return errors.New("text follows the object")
-	}
-	return nil
+	return jsonv2.Unmarshal(body, in, json.DefaultOptionsV1(), jsonv2.RejectUnknownMembers(true))
 }
 
 // checkLists refuses a list that is too long before it is decoded, because a decoded element can be far larger than its JSON.

@@ -36,9 +36,6 @@ type Endpoint struct {
 	refusals [256]faultlog.Fault // limit the lines in the log, for each error code
 }
 
-// HasSequences reports whether all masters store a sequenced batch only once. Those of the previous release do not.
-func (e *Endpoint) HasSequences() bool { return e.Format() >= dataformat.V10 }
-
 // MayAssumeRetention reports whether all masters know the attribute reserve.assumed.
 func (e *Endpoint) MayAssumeRetention() bool { return e.Format() >= dataformat.V11 }
 

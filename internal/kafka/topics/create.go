@@ -125,9 +125,6 @@ func (c *creation) run(ctx context.Context) (err error) {
 	}
 	c.attributes = c.settings.attributes(shortestHours(c.masters), c.call.MayAssumeRetention())
 	c.attributes[protocol.AttrQueueNumbers] = numbers.String()
-	if !c.call.HasSequences() { // A master of the previous release needs a window to drop the repeats of idempotent producers.
-		c.attributes[protocol.AttrDedupWindow] = "5m"
-	}
 	template := protocol.NewTopicConfig(c.topic)
 	template.Attributes = c.attributes
 	planned := missingQueues(numbers, c.masters, nil, template)

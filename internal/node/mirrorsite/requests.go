@@ -148,7 +148,7 @@ var errNoMirrorBroker = errors.New("the broker of the mirror has not started yet
 type finished struct {
 	protocol.MirrorGroup
 	Server string `json:"server"` // see protocol.MirrorDecision.First
-	// LogBegin and NeededFrom are as in protocol.Holdings. Servers of earlier releases send neither.
+	// LogBegin and NeededFrom are as in protocol.Holdings.
 	LogBegin   int64 `json:"logBegin"`
 	NeededFrom int64 `json:"neededFrom"`
 }

@@ -114,7 +114,7 @@ func (c *Checker) identify(ctx context.Context, conn net.Conn, addr string) (con
 		return true, nil
 	case untold != nil, id.Joining && id.Hosts == "", slices.Contains(strings.Split(id.Hosts, ";"), hostOf(addr)):
 		// The other server may still be the right one, so the connection stays unconfirmed. These are the cases:
-		//   - It reports no id, for example because it runs an older release.
+		//   - It reports no id, for example because it runs RocketMQ.
 		//   - It is still looking for a cluster, and does not know its host name yet.
 		//   - It has a different id but the expected host name. It may have replaced the expected server.
 		return false, nil

@@ -14,7 +14,7 @@
 //   - Refused: the answer has neither the expected id nor the expected host name. The connection is closed, as if the
 //     expected server were down.
 //   - Unconfirmed: the dialing server cannot tell whether it has reached the right server, for example because that
-//     server runs an older release. The connection is used, but it is closed if the host name resolves to another
+//     server runs RocketMQ. The connection is used, but it is closed if the host name resolves to another
 //     address within the next 10 minutes.
 //
 // Connections to IP addresses are not checked (see Checker.Check).

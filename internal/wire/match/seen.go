@@ -3,10 +3,6 @@
 
 package match
 
-// Rules is the version of the rules by which bodies match. The tools of the previous release compare the bodies
-// themselves unless a broker reports it.
-const Rules = 1
-
 // Seen is a set of facts about the compared bodies, which can explain why a search has no match. The operator | merges
 // two sets. The bits are part of the protocol.
 type Seen int64

@@ -28,11 +28,11 @@ type BackupSnapshot struct {
 	Settings   map[string]string `json:"settings"`          // those in BackupSettings
 	Changed    map[string]string `json:"changed,omitempty"` // settings that requests have changed, unless the metadata has them
 	Origin     BackupOrigin      `json:"origin,omitzero"`
-	// AccessControl reports whether the broker enforces access control. Older versions do not say.
+	// AccessControl reports whether the broker enforces access control.
 	AccessControl *bool `json:"accessControl,omitempty"`
 }
 
-// BackupOrigin has the ids that tell clusters of the same name apart. A restored cluster has new ids. Older versions have none.
+// BackupOrigin has the ids that tell clusters of the same name apart. A restored cluster has new ids. Old backups have none.
 type BackupOrigin struct {
 	Cluster string `json:"cluster,omitempty"` // "": the broker has no shared metadata
 	Store   string `json:"store,omitempty"`

@@ -15,7 +15,7 @@ import (
 // process and in a response.
 //
 // On the wire, a cause is a part of the remark. Servers build their remarks from these constants. Their texts must never change, because
-// RocketMQ and earlier releases send and expect them.
+// RocketMQ and release 1.5.0 send and expect them.
 type Cause string
 
 // Causes of access control.

@@ -33,7 +33,7 @@ type OriginHeader struct {
 	HasKey   bool   `header:"hasKey"`
 	CertUser string `header:"certUser,omitempty"`
 	// Relay is a random id of the relaying process. A process that sends it answers GET_SERVER_IDENTITY on the
-	// connection, and sends EndLongPollsHeader.ClientLeft. Releases before 1.2 do neither.
+	// connection, and sends EndLongPollsHeader.ClientLeft.
 	Relay string `header:"relay,omitempty"`
 }
 

@@ -133,7 +133,7 @@ const (
 	PlacementRemoveGroup = "removeGroup" // stops all brokers of Group
 )
 
-// ServerReport is what a server tells the other controllers about itself, in each raft message. Older versions ignore it.
+// ServerReport is what a server tells the other controllers about itself, in each raft message.
 type ServerReport struct {
 	// Group is brokerName of a server with a broker, or AnyGroup if that is not set. "": the server has no broker.
 	Group string `header:"serverGroup,omitempty"`

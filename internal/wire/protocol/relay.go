@@ -19,8 +19,8 @@ type RelayedConsumer struct {
 	Group         string              `json:"group,omitempty"` // "", without Topics: the client has left
 	Language      string              `json:"language,omitempty"`
 	Subscriptions []*SubscriptionData `json:"subscriptions"`
-	Topics        []string            `json:"topics,omitempty"` // to which it sends; each is the name of a producer group. Older brokers ignore them
+	Topics        []string            `json:"topics,omitempty"` // to which it sends; each is the name of a producer group
 	// Unconfirmed is true if the client may have ended without a notice. It must then not create its group, which an operator
-	// may have deleted since. Older brokers ignore it.
+	// may have deleted since.
 	Unconfirmed bool `json:"unconfirmed,omitempty"`
 }

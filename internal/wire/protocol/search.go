@@ -52,9 +52,8 @@ type SearchResponse struct {
 	Gap    string `header:"gap"`
 	GapEnd int64  `header:"gapEnd"`
 	Detail string `header:"detail"`
-	// Rules is the broker's match.Rules, and Seen is the match.Seen of this step.
-	Rules int32 `header:"rules"`
-	Seen  int64 `header:"seen"`
+	// Seen is the match.Seen of this step.
+	Seen int64 `header:"seen"`
 	// Ahead is a JSON list with a SearchedAhead for each element of SearchRequest.Ahead.
 	Ahead string `header:"ahead,omitempty"`
 }

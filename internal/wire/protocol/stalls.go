@@ -6,7 +6,6 @@ package protocol
 import "slices"
 
 // Stalls is the part of an Assessment with the consumer groups that could stop sends or deliveries after the change.
-// Releases before 1.4 leave it out.
 type Stalls struct {
 	// Backlogs has the number of unread messages that a full disk would begin to keep, by group and topic. It leaves out
 	// the groups that keep up.

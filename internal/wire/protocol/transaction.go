@@ -86,7 +86,7 @@ type ListTransactionsHeader struct {
 type TransactionList struct {
 	Total        int                  `json:"total"` // number of matching transactions, of which Transactions may be a part
 	Transactions []PendingTransaction `json:"transactions"`
-	// GivenUp repeats the field of the request, which earlier releases ignore. If it is set, Total is an upper bound.
+	// GivenUp repeats the field of the request, which the tools of 1.5.0 check. If it is set, Total is an upper bound.
 	GivenUp bool `json:"givenUp,omitempty"`
 }
 

@@ -138,7 +138,7 @@ func TestFormatOfAGroupWithControllers(t *testing.T) {
 	master.refusesFormat(b.Probe().Format, "start third:1 or remove it")
 	other.Store(dataformat.Base)
 	master.refusesFormat(b.Probe().Format, "upgrade third:1")
-	other.Store(dataformat.Full)
+	other.Store(dataformat.V10)
 	master.until("the format rises", func() bool { return b.Probe().Format.Require(dataformat.Reversible) == nil })
 	master.until("the controller learns it", heartbeats.Load)
 	hello := []byte{0, 0, 0, 1, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 9} // of a Java broker that wants only the last file

@@ -49,9 +49,9 @@ func TestMirrorGetsOnlyConfirmedMessages(t *testing.T) {
 func TestMirrorFromBeforeThePreviousReleaseIsRefused(t *testing.T) {
 	t.Parallel()
 	r := start(t)
-	r.success(protocol.ReadForMirror, ext{"part": protocol.MirrorRange, protocol.FormatKey: dataformat.Full})
-	a := r.call(protocol.ReadForMirror, ext{"part": protocol.MirrorRange, protocol.FormatKey: dataformat.Full - 1})
-	if a.Code == protocol.Success || !strings.Contains(a.Remark, "upgrade the cluster to 1.4.0 first") {
+	r.success(protocol.ReadForMirror, ext{"part": protocol.MirrorRange, protocol.FormatKey: dataformat.V10})
+	a := r.call(protocol.ReadForMirror, ext{"part": protocol.MirrorRange, protocol.FormatKey: dataformat.Full})
+	if a.Code == protocol.Success || !strings.Contains(a.Remark, "upgrade the cluster to 1.5.0 first") {
 		t.Errorf("got %s %q", protocol.ResponseName(a.Code), a.Remark)
 	}
 }

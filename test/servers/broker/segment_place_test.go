@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/retain"
@@ -53,16 +52,15 @@ func (d twoDisks) Usage(path string) (vfs.Usage, error) {
 	return vfs.Usage{Total: rootDiskBytes, Free: free, Available: free}, nil
 }
 
-func startOnTwoDisks(t *testing.T, unfinished bool) (*onDisk, twoDisks) {
+// oneDevice reports the disk of the log for all directories.
+type oneDevice struct{ twoDisks }
+
+func (d oneDevice) Usage(string) (vfs.Usage, error) { return d.twoDisks.Usage(d.logDir()) }
+
+func startOnTwoDisks(t *testing.T) (*onDisk, twoDisks) {
 	cfg := testConfig(t, holding, smallDerivedFiles)
 	b := &onDisk{disk: faultfs.NewDisk(), clock: newClock()}
 	disks := twoDisks{b.disk, cfg.Store.Root}
-	if unfinished {
-		upgrading(t, disks, cfg)
-		if err := dataformat.Mark(disks, cfg.Store.Root, dataformat.Full); err != nil {
-			t.Fatal(err)
-		}
-	}
 	b.running = startWith(t, cfg, b.clock.set, func(d *broker.Deps) { d.FS = disks })
 	b.filler = b.topic()
 	return b, disks
@@ -70,7 +68,7 @@ func startOnTwoDisks(t *testing.T, unfinished bool) (*onDisk, twoDisks) {
 
 func TestSegmentsLieOnTheDiskOfTheLog(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		b, disks := startOnTwoDisks(t, false)
+		b, disks := startOnTwoDisks(t)
 		const count = rootDiskBytes / 8000
 		archive := b.topic(keptFor(720))
 		b.offer(archive, count, 8000)
@@ -86,37 +84,25 @@ func TestSegmentsLieOnTheDiskOfTheLog(t *testing.T) {
 	})
 }
 
-func TestSegmentsChangeTheirDiskAfterTheUpgrade(t *testing.T) {
+// Data of format 9 have all their segments in the root directory.
+func TestSegmentsMoveToTheDiskOfTheLog(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		b, disks := startOnTwoDisks(t, true)
-		const count = 2 * rootDiskBytes / 8000
+		b, disks := startOnTwoDisks(t)
+		b.stop()
+		b.running = startWith(t, b.cfg, b.clock.set, func(d *broker.Deps) { d.FS = oneDevice{disks} })
+		const count = rootDiskBytes / 2 / 8000
 		archive := b.topic(keptFor(720))
 		b.offer(archive, count, 8000)
-		b.clock.pass(4 * oneDay)
-		time.Sleep(time.Minute)
-		b.has(archive, 0, count)
-		if old, beside := disks.segmentsAtRoot(), disks.segmentsAtLog(); old < rootDiskBytes/2 || old > rootDiskBytes*3/4 || beside > 0 {
+		b.turnOver()
+		if old, beside := disks.segmentsAtRoot(), disks.segmentsAtLog(); old < count*8000 || beside > 0 {
 			t.Fatalf("the root directory has %d bytes of segments, and that of the log %d", old, beside)
 		}
 
-		b.Probe().Format.Finish(dataformat.V10)
+		b.stop()
+		b.running = startWith(t, b.cfg, b.clock.set, func(d *broker.Deps) { d.FS = disks })
+		b.clock.pass(4 * oneDay) // The log expires, which makes room on its disk.
 		b.until("the segments have left the root directory", func() bool { return disks.segmentsAtRoot() == 0 })
 		b.turnOver()
 		b.has(archive, 0, count)
-	})
-}
-
-func TestOptionalMessagesWithoutAPlaceStopNoProducer(t *testing.T) {
-	virtual.Test(t, func(t *testing.T) {
-		b, _ := startOnTwoDisks(t, true)
-		const count = 2 * rootDiskBytes / 8000
-		archive := b.topic(keptFor(720))
-		b.offer(archive, count, 8000)
-		for end := b.Probe().Store.LogEnd(); b.Probe().Store.LogEnd() < end+smallDiskBytes; time.Sleep(time.Second / 2) {
-			b.offer(b.filler, 1, 8000)
-		}
-		if left := b.offsets(archive); len(left) < count/4 || left[len(left)-1] != count-1 {
-			t.Errorf("the newest messages should be left, not %v", left)
-		}
 	})
 }

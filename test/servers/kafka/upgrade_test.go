@@ -46,19 +46,15 @@ func beforeUpgrade(t *testing.T, format int) *site {
 
 func TestIdempotenceDuringAnUpgrade(t *testing.T) { virtual.Test(t, testIdempotenceDuringAnUpgrade) }
 
-// A master of the previous release would need a window, and would store a batch that overtakes another.
+// Data of format 9 need no finished upgrade for what format 10 has added.
 func testIdempotenceDuringAnUpgrade(t *testing.T) {
 	s := beforeUpgrade(t, dataformat.Full)
 	w := s.dial(0)
 	w.createTopic(nil, "t", 1)
-	if shown := s.run("topic describe t"); !strings.Contains(shown, "dedup.window=5m") {
-		t.Errorf("the topic has no window:\n%s", shown)
+	if shown := s.run("topic describe t"); strings.Contains(shown, "dedup.window") {
+		t.Errorf("the topic has a window:\n%s", shown)
 	}
 	w.wantAt(0, span(0, 1))
-	if got := s.dial(0).produceTogether(span(1, 2)); got != "NOT_ENOUGH_REPLICAS" {
-		t.Fatalf("the first batch on a new connection gets %s", got)
-	}
-	s.run("cluster upgrade finish --yes")
 	s.dial(0).wantAt(1, span(1, 2))
 	s.dial(0).wantAt(0, span(0, 1))
 	s.wantValues("0 1")

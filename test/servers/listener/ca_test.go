@@ -146,7 +146,7 @@ func TestServerThatGrowsGetsACA(t *testing.T) {
 	})
 }
 
-// The previous version must be able to run on the data until then.
+// RocketMQ must be able to take the data back until then.
 func TestCAWaitsForTheEndOfAnUpgrade(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		s := newKeyedSite(t)
@@ -154,7 +154,7 @@ func TestCAWaitsForTheEndOfAnUpgrade(t *testing.T) {
 		time.Sleep(settleTime)
 		old.Stop()
 		store := filepath.Join(old.Args[len(old.Args)-1], "store")
-		check(t, statefile.Write(old.Disk, filepath.Join(store, "config", "upgrade.json"), []byte(`{"finishedFormat":9}`)))
+		check(t, statefile.Write(old.Disk, filepath.Join(store, "config", "upgrade.json"), []byte(`{"finishedFormat":4}`)))
 		check(t, old.Disk.Remove(filepath.Join(store, "inventory")))
 		s.Servers = []*server{s.StartOn(old.Machine, old.Args...)}
 		time.Sleep(settleTime)

@@ -58,7 +58,7 @@ var _ = register(feature{
 // formatBeforeUpgrade returns the lowest finished format that has the features of the run.
 func (w *world) formatBeforeUpgrade() int {
 	if w.has("broadcast") || w.has("lanes") {
-		return dataformat.Full
+		return dataformat.V10
 	}
 	return dataformat.Reversible
 }

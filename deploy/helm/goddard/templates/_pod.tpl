@@ -93,9 +93,6 @@ spec:
         - name: GODDARD_ALL_STOP_WAIT
           value: {{ include "goddard.allStopWaitSeconds" . }}s
         {{- end }}
-        {{- if eq (toString .Values.defaults) "rocketmq" }}
-        {{- fail "defaults: there is only one set of defaults, so remove this value. To behave like RocketMQ, put the block \"RocketMQ's values\" of docs/rocketmq/defaults.md into the value config" }}
-        {{- end }}
         - name: GODDARD_CONFIG
           value: /etc/goddard/goddard.conf
         {{- range $name, $value := print (include "goddard.security" .) (include "goddard.operations" .) (include "goddard.mirror" .) (include "goddard.oidc" .) | fromYaml }}

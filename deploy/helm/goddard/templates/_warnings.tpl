@@ -59,7 +59,6 @@ fullnameOverride:
 nameOverride:
 replicas:
 groupReplicas:
-defaults:
 rackField:
 zoneSpread:
 stopGuard: {enabled, maxWaitSeconds, allStopWaitSeconds, checkUpgrade}

@@ -33,8 +33,8 @@ type stored struct {
 	//  3. The broker notices that the old connection is dead. The old member now counts as departed.
 	//  4. The client adopts the old member. The broker removes the second member.
 	AdoptsBefore int64 `json:"adoptsBefore,omitempty"`
-	// Topics has up to maxTopics of the topics that the member reads. The map is replaced, and never modified. Release
-	// 1.1 drops the field, and the next requests restore it.
+	// Topics has up to maxTopics of the topics that the member reads. The map is replaced, and never modified. Old
+	// records lack the field, and the next requests fill it.
 	Topics map[string]reading `json:"topics,omitempty"`
 }
 

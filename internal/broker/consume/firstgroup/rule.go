@@ -159,7 +159,7 @@ func (r *Rule) NoteAsking(name, groupName string) {
 // reserve gives a group start positions in all queues with messages. Its members ask for their queues one by one, and a
 // later group may come in between. Unlike offsets, the positions leave no lag if the client was only tried.
 func (r *Rule) reserve(t *topic.Config, groupName string) {
-	// An earlier release would count a start position as lag.
+	// A Java broker that takes the store back would count a start position as lag.
 	if !r.d.State.Leads() || r.d.Refusal() != nil || r.d.Format.Finished() < dataformat.V10 {
 		return
 	}

@@ -66,7 +66,7 @@ func (s *Starter) NoteFirstRead(t *topic.Config, g *group.Config, conn uint64, q
 	case members == nil, members.Model == protocol.Broadcasting, members.OnConn(conn) == "":
 	case g.DeliversToAll(), g.LaneOf() != "", protocol.IsPredefinedGroup(g.GroupName), protocol.IsLMQ(t.TopicName):
 	case !s.d.State.Leads(), s.d.Refusal() != nil:
-	case s.d.Format.Finished() < dataformat.V10: // An earlier release would count the whole queue as lag.
+	case s.d.Format.Finished() < dataformat.V10: // A Java broker would count the whole queue as lag.
 	default:
 		s.d.Offsets.NoteStart(t.TopicName, g.GroupName, queue, offset)
 	}

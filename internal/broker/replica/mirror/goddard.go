@@ -24,11 +24,7 @@ type goddardSource struct {
 func IsGoddard(settings map[string]string) bool { return settings["tailCacheBytes"] != "" }
 
 func readPart(ctx context.Context, call Call, h protocol.ReadForMirrorHeader) (*remoting.Command, error) {
-	resp, err := succeeded(call(ctx, requestTimeout, &remoting.Command{Code: protocol.ReadForMirror, Header: header.Of(&h)}))
-	if protocol.HasCode(err, protocol.RequestCodeNotSupported) {
-		err = fmt.Errorf("%w: it is an older version of Goddard. Upgrade the source first", ErrUnsupported)
-	}
-	return resp, err
+	return succeeded(call(ctx, requestTimeout, &remoting.Command{Code: protocol.ReadForMirror, Header: header.Of(&h)}))
 }
 
 func (goddardSource) Kind() string { return protocol.MirrorOfGoddard }

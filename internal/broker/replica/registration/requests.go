@@ -42,7 +42,7 @@ func (r *Registrar) register(ctx context.Context, n *nameServer, conn *remoting.
 		return err
 	}
 	if !u.full && (resp.Code != protocol.Success || n.covered == nil && len(r.deletedIn(&broker, u)) > 0) {
-		// A name server on which the broker is not registered rejects a single topic. Older versions remove routes only in a full registration.
+		// A name server on which the broker is not registered rejects a single topic. Java's name servers remove routes only in a full registration.
 		u.full = true
 		if resp, err = r.sendParts(ctx, n, cfg, &broker, u); err != nil {
 			return err

@@ -165,8 +165,8 @@ func (f *failover) watchTables(ctx context.Context) error {
 // lacksChange returns the error that makes the broker register again as suspect, because its tables lack a change. The
 // controllers then elect it only if an operator forces the election, or if the group has no other broker.
 //
-// A missing change is not a loss of messages. The broker still reports itself as suspect, because controllers of
-// earlier releases would not understand a separate flag for outdated tables.
+// A missing change is not a loss of messages. The broker still reports itself as suspect, because the rule for its
+// election is the same.
 func lacksChange(err error) error {
 	return &ReopenError{Reason: err.Error(), suspect: protocol.SuspectTables(err)}
 }

@@ -236,7 +236,7 @@ func (f *failover) Reported(id, registration, offset int64) {
 	// the follower to the in-sync set with that number, so messages must not wait for it. Passing the number 0 keeps
 	// the follower from joining the set.
 	//
-	// Controllers of older releases send no numbers, so f.registrations can be empty.
+	// Until a controller has sent the numbers, f.registrations is empty.
 	if len(f.registrations) > 0 && f.registrations[id] != registration {
 		registration = 0
 	}

@@ -40,7 +40,7 @@ func (f *failover) setLogID(id string) error {
 }
 
 // compareLog returns an error if this broker has messages of another log than the master. Otherwise its log gets the id of the master's, which is
-// "" for a master of an older version.
+// "" if the master has none.
 func (f *failover) compareLog(master string) error {
 	own := f.identity.Log
 	if begin, end := f.store.LogRange(); own == "" || begin == end {

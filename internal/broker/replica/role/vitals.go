@@ -26,8 +26,7 @@ const (
 	// example, which slow brokers to keep out of the in-sync set.
 	//
 	// The time is long enough to last through the election of a new leader, during which no advice arrives. It is
-	// limited because the new leader may run an older release that sends no advice. The broker would otherwise follow
-	// the old leader's advice forever.
+	// limited because a broker that reaches no leader would otherwise follow outdated advice forever.
 	adviceLifetime = 5 * time.Second
 	// clockTolerance is how far a clock may differ from those of the other servers before it counts as wrong.
 	clockTolerance = 2 * time.Second

@@ -18,7 +18,7 @@ import (
 )
 
 // LogBeginField turns CHECK_TAKEOVER into a question to the master: what does a copy lack whose log begins at this
-// physical offset? Masters of earlier releases answer that it lacks nothing.
+// physical offset?
 const LogBeginField = "logBegin"
 
 const waitingTimeout = 5 * time.Second

@@ -116,7 +116,7 @@ func TestDelayBeginsAgainAfterGoingBack(t *testing.T) {
 	for name, goBack := range map[string]func(*master){
 		"master": func(m *master) { m.stop(); m.logEnd++; m.start() },
 		"slave": func(m *master) {
-			m.slave.Store(dataformat.Full)
+			m.slave.Store(dataformat.V10)
 			time.Sleep(2 * time.Hour)
 			m.slave.Store(dataformat.Current)
 		},
@@ -141,7 +141,7 @@ func TestFinishNamesBlockers(t *testing.T) {
 		m.hasFormatAfter(8*day, dataformat.Base)
 		m.slave.Store(0)
 		m.refusesToFinish("start slave:1")
-		m.slave.Store(dataformat.Full)
+		m.slave.Store(dataformat.V10)
 		m.refusesToFinish("upgrade slave:1")
 		m.slave.Store(dataformat.Current)
 		m.d.Format.Mirrored("10.0.0.9:4000", 0)
@@ -217,7 +217,7 @@ func TestFeaturesInUseDoNotWaitForOlderControllers(t *testing.T) {
 		}
 		m.start()
 		m.noError(m.d.Format.Raise(dataformat.Full))
-		if s := m.Status(m.t.Context()); len(s.Blockers) != 1 || m.d.Format.Finished() != dataformat.Full {
+		if s := m.Status(m.t.Context()); len(s.Blockers) != 1 || m.d.Format.Finished() != dataformat.V10 {
 			m.t.Errorf("status %+v, finished format %d", s, m.d.Format.Finished())
 		}
 	})

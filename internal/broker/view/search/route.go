@@ -71,7 +71,6 @@ func (h handler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	if len(s.searchedAhead) > 0 {
 		s.resp.Ahead = string(javajson.Marshal(s.searchedAhead, javajson.Standard))
 	}
-	s.resp.Rules = match.Rules
 	s.resp.Seen = int64(s.seen)
 	return &remoting.Command{Code: protocol.Success, Header: header.Of(&s.resp), Body: s.found}, nil
 }
