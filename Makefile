@@ -1,6 +1,6 @@
 # Run make without arguments for the list of targets.
 .DEFAULT_GOAL := help
-.PHONY: help packages build test test-all test-macos test-macos-all test-long test-packages test-alerts test-programs race race-packages race-all lint lint-tools lint-modules lint-scripts fuzz mutants test-tools e2e upgrade soak overload simulation model crash faults disk console screenshots databases interop conformance kafka kafka-long s3 chart containers docs site bench breadth compare test-compare
+.PHONY: help packages build test test-all test-macos test-macos-all test-long test-packages test-alerts test-programs race race-packages race-all lint lint-tools lint-modules lint-scripts fuzz mutants test-tools e2e upgrade soak overload simulation model crash faults disk console screenshots databases interop conformance kafka kafka-long s3 chart containers docs site bench compare-loads breadth compare compare-java test-compare
 
 GO ?= go
 PROMTOOL ?= promtool
@@ -104,9 +104,8 @@ lint: ## run gofmt, go vet and the linters in tools/ (see tools/README.md)
 	$(STATICCHECK) $(PACKAGES)
 	$(ERRCHECK) $(PACKAGES)
 
-lint-tools: ## run go vet and the linters on the programs of tools/go.mod and on rmqload
+lint-tools: ## run go vet and the linters on the programs of tools/go.mod
 	cd tools && $(GO) vet ./... && $(STATICCHECK) ./... && $(ERRCHECK) ./...
-	cd tools/rmqload && $(GO) vet . && $(STATICCHECK) . && $(ERRCHECK) .
 
 lint-modules: lint-tools ## run lint-tools, and go vet on the tests that are modules of their own
 	cd test/interop && $(GO) vet ./...
@@ -251,11 +250,15 @@ compare: build bin/kafka ## measure Goddard next to Kafka and NATS; COMPARE=argu
 	CGO_ENABLED=0 $(GO) build -C tools/compare -o $(CURDIR)/bin/ . github.com/nats-io/nats-server/v2
 	bin/compare -plot bin/latency.svg $(COMPARE)
 
-breadth: build ## measure many features, each next to its reference; BREADTH=arguments, such as -help; needs Linux
-	CGO_ENABLED=0 $(GO) build -C tools/compare -o $(CURDIR)/bin/ .
-	CGO_ENABLED=0 $(GO) build -C tools/rmqload -o $(CURDIR)/bin/ .
-	CGO_ENABLED=0 $(GO) build -C tools -o $(CURDIR)/bin/ ./grpcload
+compare-java: compare-loads ## measure Goddard next to RocketMQ; COMPARE=arguments, such as -help; needs Linux, a JDK and Maven
+	bin/compare java $(COMPARE)
+
+breadth: compare-loads ## measure many features, each next to its reference; BREADTH=arguments, such as -help; needs Linux
 	bin/compare breadth $(BREADTH)
+
+compare-loads: build
+	CGO_ENABLED=0 $(GO) build -C tools/compare -o $(CURDIR)/bin/ .
+	CGO_ENABLED=0 $(GO) build -C tools -o $(CURDIR)/bin/ ./grpcload
 
 bin/kafka: tools/compare/pom.xml
 	rm -rf $@ $@.new

@@ -47,7 +47,7 @@ type survey struct {
 func breadth(ctx context.Context, args []string) error {
 	v := &survey{results: map[string][]figures{}}
 	flags := flag.NewFlagSet("compare breadth", flag.ExitOnError)
-	flags.StringVar(&v.bin, "bin", "bin", "`directory` with the programs goddard, rmqload and grpcload")
+	flags.StringVar(&v.bin, "bin", "bin", "`directory` with the programs goddard and grpcload")
 	flags.StringVar(&v.profiles, "profiles", "", "also write a CPU profile of each cell into this `directory`")
 	flags.IntVar(&v.rounds, "rounds", 3, "rounds for each cell; each figure is their median")
 	old := flags.String("old", "", "also measure this Goddard `program`, in alternating rounds")
@@ -117,7 +117,7 @@ func (v *survey) measure(ctx context.Context, u setup) error {
 		}
 		defer c.stop()
 		s := &server{cluster: c, ctx: ctx, program: program}
-		if err := s.start(u); err != nil {
+		if err := s.setUp(u); err != nil {
 			return fmt.Errorf("prepare %s for %s: %w", program, u.cells[0].name, cmp.Or(context.Cause(ctx), err))
 		}
 		servers = append(servers, s)

@@ -5,6 +5,7 @@ package main
 
 import (
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -21,17 +22,22 @@ var (
 	// fillSmall gives the topic "small" 400,000 messages.
 	fillSmall = shell(0, `"$G" topic create small --retention 30d && "$G" produce small -q --file lines --count 4`)
 	newGroup  = shell(0, createGroup)
-	pullSmall = shell(0, `rmqload pull -addr $BROKER -topic small && rmqload pull -addr $BROKER -topic small`)
-	pullOne   = shell(0, `rmqload pull -addr $BROKER -topic small -max 1 -secs 1`)
+	pullSmall = shell(0, pullAll("small", 2))
+	pullOne   = shell(0, consumeCommand+"small --max 1 --duration 1s")
 )
+
+// pullAll returns a script that reads a whole topic several times.
+func pullAll(topic string, times int) string {
+	return strings.Repeat(consumeCommand+topic+" --until-end\n", times)
+}
 
 // setups holds all cells. The unit of a cell is a message, unless a comment names another.
 var setups = []setup{
 	{
 		prepare: []step{shell(0, `"$G" topic create out`)},
 		cells: []cell{
-			{name: "send", load: shell(0, `rmqload send -addr $BROKER -topic out -conns 16 -depth 1 -secs 1`)},
-			{name: "batch", load: shell(0, `rmqload send -addr $BROKER -topic out -conns 4 -depth 1 -size 100 -batch 100 -secs 1`)},
+			{name: "send", load: shell(0, produceCommand+"out --connections 16 --depth 1 --duration 1s")},
+			{name: "batch", load: shell(0, produceCommand+"out --depth 1 --size 100 --batch 100 --duration 1s")},
 			{name: "http-send", reference: "send", load: httpSend(1, 1024)},
 			{name: "http-batch", reference: "batch", load: httpSend(100, 100)},
 			{name: "grpc-send", reference: "send", load: shell(0, `grpcload send -addr $GRPC -topic out -depth 4 -secs 1`)},
@@ -78,8 +84,7 @@ var setups = []setup{
 			{name: "grpc-push", reference: "grpc-receive", before: newGroup,
 				load: shell(0, `grpcload receive -addr $GRPC -topic plain -group $NEW -n 20000 -push`)},
 			{name: "http-receive", reference: "grpc-receive", load: httpReceive},
-			{name: "lite", reference: "grpc-receive", before: shell(0, `rmqload fill -addr $BROKER -topic $NEW -lite -n 1000 -to 30`),
-				load: shell(0, `rmqload drain -addr $BROKER -topic $NEW -lite -n 1000 -to 30`)},
+			{name: "lite", reference: "grpc-receive", before: raw(fillLite), load: raw(drainLite)},
 		},
 	},
 	{
@@ -88,8 +93,8 @@ var setups = []setup{
 			shell(0, `"$G" topic create huge && grpcload send -addr $GRPC -topic huge -size 3145728 -n 100 -secs 60`),
 		},
 		cells: []cell{
-			{name: "pull-128k", load: shell(0, `for i in 1 2 3; do rmqload pull -addr $BROKER -topic plain; done`)},
-			{name: "pull-3m", load: shell(0, `for i in 1 2 3; do rmqload pull -addr $BROKER -topic huge; done`)},
+			{name: "pull-128k", load: shell(0, pullAll("plain", 3))},
+			{name: "pull-3m", load: shell(0, pullAll("huge", 3))},
 			{name: "grpc-128k", reference: "pull-128k", before: newGroup,
 				load: shell(0, `grpcload receive -addr $GRPC -topic plain -group $NEW -size 131072 -n 2000 -language JAVA`)},
 		},
@@ -108,7 +113,7 @@ var setups = []setup{
 		},
 	},
 	{
-		prepare: []step{shell(0, fmt.Sprint(`rmqload fill -addr $BROKER -topic t -queues 4 -n `, 4*manyTopics)), leaveUnread},
+		prepare: []step{raw(leaveUnread)},
 		cells: []cell{
 			// The unit is a second. A master looks for backlogs without consumers only after its first minute.
 			{name: "idle", before: awaitAge(70 * time.Second), load: shell(idleSeconds, fmt.Sprint("sleep ", idleSeconds))},

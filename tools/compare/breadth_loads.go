@@ -3,12 +3,11 @@
 
 package main
 
-// This file has the server of the cells, and those loads that no other program provides.
+// This file has those loads of the cells that no other program provides.
 
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,7 +15,6 @@ import (
 	"log/slog"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -28,76 +26,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/goddard-mq/goddard/client"
-	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/transport/remoting"
-	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-const brokerPort, grpcPort = 10911, 8081
-
-var serverPorts = []int{nameServerPort, healthPort, brokerPort, grpcPort, kafkaPort}
-
-// server is a single Goddard server, on the first host of its cluster.
-type server struct {
-	*cluster
-	ctx      context.Context // ends with the measurement
-	program  string
-	password string // of the console
-	started  time.Time
-	rounds   int
-	took     time.Duration // is the length of the last round
-}
-
-func (s *server) addr(port int) string { return s.addresses(port)[0] }
-
-// fresh returns a name for a topic or group that differs in each round.
-func (s *server) fresh() string { return fmt.Sprint("round", s.rounds) }
-
-// start starts the server, and prepares it.
-func (s *server) start(u setup) error {
-	host := s.hosts[0]
-	args := []string{"server", "--listen", host, "--data", filepath.Join(s.dir, "data"), "--kafka-listen", s.addr(kafkaPort)}
-	s.started = time.Now()
-	if err := s.launch(host, s.program, append(args, u.flags...)...); err != nil {
-		return err
-	}
-	if err := retry(s.ctx, func(context.Context) error { return ready(s.addr(healthPort)) }); err != nil {
-		return err
-	}
-	out, err := s.run(`"$G" console password --data data`)
-	found := regexp.MustCompile(`password (\S+)`).FindSubmatch(out)
-	if found == nil {
-		return fmt.Errorf("no password in %q: %w", out, err)
-	}
-	s.password = string(found[1])
-	var lines bytes.Buffer
-	for range lineCount {
-		lines.WriteString(strings.Repeat(rand.Text(), 8)[:190] + "\n")
-	}
-	err = os.WriteFile(filepath.Join(s.dir, "lines"), lines.Bytes(), 0o644)
-	for _, prepare := range u.prepare {
-		if err == nil {
-			_, err = prepare(s)
-		}
-	}
-	return err
-}
-
-// run runs a script in the directory of the server, and returns its output.
-func (s *server) run(script string) ([]byte, error) {
-	cmd := exec.CommandContext(s.ctx, "sh", "-ec", script)
-	cmd.Dir = s.dir
-	cmd.Env = append(os.Environ(), "PATH="+s.bin+":"+os.Getenv("PATH"), "G="+s.program, "NEW="+s.fresh(),
-		"NAMESRV_ADDR="+s.addr(nameServerPort), "BROKER="+s.addr(brokerPort), "GRPC="+s.addr(grpcPort))
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w: %s", script, err, out)
-	}
-	return out, nil
-}
-
-// printedCount matches the number of messages in the output of rmqload and grpcload.
-var printedCount = regexp.MustCompile(` (?:total|msgs)=(\d+)`)
+// printedCount matches the number of messages in the output of grpcload and goddard bench.
+var printedCount = regexp.MustCompile(`(?: total=|"messages": ?)(\d+)`)
 
 // shell returns a step that runs a script. Its result is count, plus the numbers that the script prints.
 func shell(count int, script string) step {
@@ -281,34 +213,6 @@ func moveToSegments(s *server) (int, error) {
 		}
 		return nil
 	})
-}
-
-// leaveUnread gives each of the many topics a group that has read nothing.
-func leaveUnread(s *server) (int, error) {
-	groups := "groups:\n"
-	for i := range manyTopics {
-		groups += fmt.Sprintf("  - name: g%d\n", i)
-	}
-	if err := os.WriteFile(filepath.Join(s.dir, "groups.yaml"), []byte(groups), 0o644); err != nil {
-		return 0, err
-	}
-	if _, err := s.run(`"$G" cluster apply groups.yaml >applied`); err != nil {
-		return 0, err
-	}
-	a, err := admin.New(admin.Config{NameServers: []string{s.addr(nameServerPort)}, Timeout: patience})
-	if err != nil {
-		return 0, err
-	}
-	defer a.Close()
-	for i := 0; i < 4*manyTopics && err == nil; i++ {
-		req := &remoting.Command{Code: protocol.UpdateConsumerOffset}
-		req.Fields.Add("consumerGroup", fmt.Sprint("g", i/4))
-		req.Fields.Add("topic", fmt.Sprint("t", i/4))
-		req.Fields.Add("queueId", strconv.Itoa(i%4))
-		req.Fields.Add("commitOffset", "0")
-		_, err = a.Ask(s.ctx, s.addr(brokerPort), req)
-	}
-	return 0, err
 }
 
 func awaitAge(age time.Duration) step {

@@ -58,6 +58,35 @@ func TestChosenCellsBringTheirReferences(t *testing.T) {
 	}
 }
 
+func TestChosenTablesBringAllTheirContests(t *testing.T) {
+	chosen, err := chooseContests("grpc,sending")
+	var names []string
+	for _, c := range chosen {
+		names = append(names, c.table+":"+c.variant)
+	}
+	if got := fmt.Sprint(names); got != "[sending:sync sending:async grpc:]" || err != nil {
+		t.Errorf("contests %s, error %v", got, err)
+	}
+	if _, err := chooseContests("grpc,gprc"); err == nil {
+		t.Error("an unknown table is accepted")
+	}
+}
+
+func TestReportsOfLoads(t *testing.T) {
+	const bench = `note
+{"brokers":["a:1"],"messages":90,"messagesPerSecond":45.5,"failed":{"SYSTEM_BUSY (2)":3},"lost":1,"latency":{"p99":2,"p999":7}}
+error`
+	if got, err := parseBench([]byte(bench)); fmt.Sprint(got) != "{90 4 45.5 2 7 [a:1]}" || err != nil {
+		t.Errorf("goddard bench: %+v, error %v", got, err)
+	}
+	if _, err := parseBench([]byte("no route")); err == nil {
+		t.Error("an output without a result is accepted")
+	}
+	if got := parseFields("send total=90 msgs_per_s=45 bad=3 wrong=1 p99_ms=2.5\n"); fmt.Sprint(got) != "{90 4 45 2.5 0 []}" {
+		t.Errorf("grpcload: %+v", got)
+	}
+}
+
 func TestPlot(t *testing.T) {
 	middle := medians([]figures{{rate: 1, p99: 10}, {rate: 10_000, p99: 99}, {rate: 20_000, p99: 2}})
 	svg := plot([]result{

@@ -17,11 +17,12 @@ type figures struct {
 	offered              int     // messages per second, or unpaced
 	rate                 float64 // messages per second, confirmed and consumed
 	median, p99          float64 // from producer to consumer, ms
+	p999                 float64 // ms; only contests have it
 	serverCPU, clientCPU float64 // us for each message
 }
 
 func (f *figures) numbers() []*float64 {
-	return []*float64{&f.rate, &f.median, &f.p99, &f.serverCPU, &f.clientCPU}
+	return []*float64{&f.rate, &f.median, &f.p99, &f.p999, &f.serverCPU, &f.clientCPU}
 }
 
 // medians returns the median of each figure.

@@ -8,7 +8,8 @@
 // system's Go client, and one consumer receives. All systems stay started, warm up, and then take turns at each load:
 // at fixed rates, of which those count that a system sustains, and as fast as the producers can send.
 //
-// "compare breadth" measures many features of one Goddard server instead, see breadth.go.
+// "compare breadth" measures many features of one Goddard server instead, see breadth.go. "compare java" measures
+// Goddard next to RocketMQ's Java server, see java.go.
 package main
 
 import (
@@ -88,6 +89,9 @@ func run() error {
 	debug.SetGCPercent(800) // the heap is tiny, and collections would take the processors from the servers
 	if len(os.Args) > 1 && os.Args[1] == "breadth" {
 		return breadth(ctx, os.Args[2:])
+	}
+	if len(os.Args) > 1 && os.Args[1] == "java" {
+		return againstJava(ctx, os.Args[2:])
 	}
 	o, err := parseOptions(os.Args[1:])
 	if err != nil {

@@ -8,7 +8,7 @@
 //	grpcload receive -addr HOST:PORT -topic T -group G -conns C -depth D -size B -secs S [-n N] [-push] [-pid P,P]
 //	grpcload null    -addr HOST:PORT -size B -secs S    a server that only answers: the ceiling of grpc-go on this machine
 //
-// The topic must exist (rmqload topic). receive wants a backlog, and counts a message when its ack is answered; its
+// The topic must exist (goddard topic create). receive wants a backlog, and counts a message when its ack is answered; its
 // latency runs from the start of the receive call to that answer. "bad" counts failed calls, "wrong" messages that came
 // twice or with another size. "total" includes what was still under way when the measurement ended.
 package main

@@ -32,9 +32,9 @@ import org.apache.rocketmq.remoting.RPCHook;
 import org.apache.rocketmq.remoting.exception.RemotingException;
 
 /**
- * The load of the script java-client: threads send through one producer, and a push consumer follows them.
- * The arguments are the name server, the process ids of the servers, separated by commas, and the topics.
- * Each input line "TOPIC THREADS SECONDS" starts a round, which ends with a line of figures when all its messages have arrived.
+ * The load of the table "client": threads send through one producer, and a push consumer follows them.
+ * The arguments are the name server and the topics.
+ * Each input line "TOPIC THREADS MILLISECONDS" starts a round, which ends with a line of figures when all its messages have arrived.
  */
 public final class JavaLoad {
     private static final int TIMEOUT_MILLIS = 30_000; // A cold JVM needs seconds for its first TLS handshake.
@@ -46,11 +46,10 @@ public final class JavaLoad {
     private final Set<String> awaited = ConcurrentHashMap.newKeySet();
     private final ExecutorService senders = Executors.newCachedThreadPool();
     private final DefaultMQProducer producer;
-    private final String[] servers;
 
     public static void main(String[] args) {
         try {
-            JavaLoad load = new JavaLoad(args[0], args[1].split(","), List.of(args).subList(2, args.length));
+            JavaLoad load = new JavaLoad(args[0], List.of(args).subList(1, args.length));
             BufferedReader input = new BufferedReader(new InputStreamReader(System.in));
             for (String line; (line = input.readLine()) != null;) {
                 String[] words = line.split(" ");
@@ -63,8 +62,7 @@ public final class JavaLoad {
         }
     }
 
-    private JavaLoad(String nameServer, String[] servers, List<String> topics) throws Exception {
-        this.servers = servers;
+    private JavaLoad(String nameServer, List<String> topics) throws Exception {
         new Random(1).nextBytes(body);
         RPCHook user = new AclClientRPCHook(new SessionCredentials(System.getenv("GODDARD_ACCESS_KEY"), System.getenv("GODDARD_SECRET_KEY")));
 
@@ -93,11 +91,10 @@ public final class JavaLoad {
         await("the first message does not arrive", awaited::isEmpty);
     }
 
-    private String round(String topic, int threads, int seconds) throws Exception {
+    private String round(String topic, int threads, int millis) throws Exception {
         failures.set(0);
-        long cpu = serverNanos();
         long start = System.nanoTime();
-        Callable<List<Long>> sender = () -> sendUntil(topic, start + TimeUnit.SECONDS.toNanos(seconds));
+        Callable<List<Long>> sender = () -> sendUntil(topic, start + TimeUnit.MILLISECONDS.toNanos(millis));
         List<Long> latencies = new ArrayList<>();
         for (Future<List<Long>> sent : senders.invokeAll(Collections.nCopies(threads, sender))) {
             latencies.addAll(sent.get());
@@ -107,8 +104,8 @@ public final class JavaLoad {
         double count = latencies.size();
         double rate = count * 1e9 / (System.nanoTime() - start);
         Collections.sort(latencies);
-        return String.format(Locale.ROOT, "msgs_per_s=%.0f server_cpu_us_per_msg=%.0f p99_ms=%.1f bad=%d",
-            rate, (serverNanos() - cpu) / 1e3 / count, latencies.get((int) (count * 0.99)) / 1e6, failures.get());
+        return String.format(Locale.ROOT, "total=%.0f msgs_per_s=%.0f p99_ms=%.1f bad=%d",
+            count, rate, latencies.get((int) (count * 0.99)) / 1e6, failures.get());
     }
 
     /** Returns the latencies of the confirmed sends, in nanoseconds. */
@@ -136,14 +133,6 @@ public final class JavaLoad {
         awaited.remove(key);
         failures.incrementAndGet();
         return false;
-    }
-
-    private long serverNanos() {
-        long sum = 0;
-        for (String pid : servers) {
-            sum += ProcessHandle.of(Long.parseLong(pid)).orElseThrow().info().totalCpuDuration().orElseThrow().toNanos();
-        }
-        return sum;
     }
 
     private static void await(String failure, Callable<Boolean> condition) throws Exception {
