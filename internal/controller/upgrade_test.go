@@ -99,7 +99,7 @@ func TestWhatKeepsAnUpgradeFromFinishing(t *testing.T) {
 		},
 		"a broker runs an older version": {
 			func(u *upgrading) { u.brokerReports(2, older, 0) },
-			dataformat.Blockers{{Step: "upgrade three:2 (format 9)", Older: true}},
+			dataformat.Blockers{{Step: "upgrade three:2 (format 10)", Older: true}},
 		},
 		"a broker with a new disk has replaced a stopped one": {
 			func(u *upgrading) {
