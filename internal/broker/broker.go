@@ -374,7 +374,7 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 	b.windows = b.newWindows(d.Clock)
 	b.sender = b.newSender()
 	b.topics.SetHooks(topic.Hooks{
-		Record:    b.state.Recorder(statelog.Topic),
+		Record:    b.state.Term().Writer(statelog.Topic),
 		Committed: b.state.WaitCommitted,
 		LogEnd:    b.store.LogEnd,
 		Created: func(c *topic.Config) {

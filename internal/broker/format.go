@@ -57,16 +57,10 @@ func (b *Broker) openFormat(_ context.Context, d *Deps) (err error) {
 func (b *Broker) openUpgrade(_ context.Context, d *Deps) error {
 	cfg := b.cfg.Load()
 	deps := upgrade.Deps{
-		Logger: b.log, FS: d.FS, Root: cfg.Store.Root, Format: b.format, LogEnd: b.store.LogEnd, Refusal: b.refusal,
+		Logger: b.log, FS: d.FS, Root: cfg.Store.Root, Format: b.format, LogEnd: b.store.LogEnd, Term: b.state.Term(),
 		New:     d.noTopicsFile && b.store.LogEnd() == 0 && cfg.Identity.Role != brokerconfig.Slave,
 		Config:  func() *upgrade.Config { return &b.cfg.Load().Upgrade },
 		Mirrors: b.mirrors,
-		Record: func(kind string, change []byte) error {
-			if !b.state.Recording() {
-				return nil
-			}
-			return b.state.RecordAndWait(kind, change)()
-		},
 	}
 	if cfg.Replication.Controller {
 		controllers := &upgrade.Controllers{

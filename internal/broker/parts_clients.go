@@ -14,6 +14,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/lite"
 	"github.com/goddard-mq/goddard/internal/broker/handler/clients"
 	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -31,13 +32,13 @@ func (b *Broker) newConnections() *clients.Connections {
 // addClientState lets the next master inherit the members of groups, and the subscriptions to lite topics. Releases
 // before 1.2 skip the records, and learn the same from the clients.
 func (b *Broker) addClientState(_ context.Context, d *Deps) error {
-	copies := b.members.Copies()
+	copies, term := b.members.Copies(), b.state.Term()
 	// A master that stops closes all connections, which must not end the memberships at its successor.
-	mayRecord := func() bool { return b.role.Leads() && b.refusal() == nil && b.background.Ending().Err() == nil }
+	mayRecord := func() bool { return b.background.Ending().Err() == nil && term.Check(statelog.Members) == nil }
 	liteFile := filepath.Join(b.cfg.Load().Store.Root, "config", lite.FileName)
 	b.state.Add(state.Component{
 		Name:    "members of groups",
-		Kind:    group.MembersKind,
+		Kind:    statelog.Members.Name,
 		Apply:   copies.Apply,
 		Page:    copies.Page,
 		Restore: b.unlessMirror(copies.Restore),
@@ -47,12 +48,12 @@ func (b *Broker) addClientState(_ context.Context, d *Deps) error {
 			return nil
 		},
 		Run: func(ctx context.Context) error {
-			return copies.Run(ctx, mayRecord, b.state.OptionalRecorder(group.MembersKind))
+			return copies.Run(ctx, mayRecord, term.Writer(statelog.Members))
 		},
 		RemoveGroup: b.members.RemoveGroup,
 	}, state.Component{
 		Name:    "lite subscriptions",
-		Kind:    lite.Kind,
+		Kind:    statelog.LiteSubscriptions.Name,
 		Apply:   b.lite.Apply,
 		Page:    b.lite.Page,
 		Restore: b.unlessMirror(b.lite.Restore),

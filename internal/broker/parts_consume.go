@@ -31,6 +31,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/rollout"
 	"github.com/goddard-mq/goddard/internal/broker/consume/subgroup"
 	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
@@ -188,25 +189,14 @@ func (b *Broker) createPermits(_ context.Context, d *Deps) error {
 		PropertyLimit: func() int { return b.cfg.Load().Store.PropertyLimit() },
 		DeadLetter:    b.metrics.DeadLetters.Inc,
 	})
-	// Until the upgrade is finished, a slave relies on the members that it inherits.
-	record := func(change []byte) (done bool) {
-		if !b.state.Recording() || b.format.Finished() < dataformat.Full {
-			return true
-		}
-		if b.refusal() != nil || b.format.Require(dataformat.Full) != nil {
-			return false
-		}
-		b.state.Record(rollout.Kind, change)
-		return true
-	}
 	b.state.Add(state.Component{
 		Name:    "filters of rolling deployments",
-		Kind:    rollout.Kind,
+		Kind:    statelog.Rollouts.Name,
 		Apply:   memory.Apply,
 		Page:    memory.Page,
 		Restore: memory.Restore,
 		Lead:    memory.Lead,
-		Run:     func(ctx context.Context) error { return memory.Run(ctx, rollouts, record) },
+		Run:     func(ctx context.Context) error { return memory.Run(ctx, rollouts, b.state.Term()) },
 	})
 	b.permits = &permit.Rules{
 		Store:    b.store,
@@ -235,7 +225,7 @@ func (b *Broker) createLite(context.Context, *Deps) error {
 	s := lite.New(lite.Deps{
 		Logger: b.log, Topics: b.topics, Groups: b.groups, Offsets: b.offsets, Store: b.store, Enabled: lmq.Enable && lmq.Dispatch,
 		Pop: b.popHere, Leads: b.role.Leads, Remove: b.state.RemoveTopics, Limit: b.shares.Part.Table,
-		Record:    b.state.OptionalRecorder(lite.Kind),
+		Term:      b.state.Term(),
 		Positions: b.offsets.LightPositions,
 		Progress:  func(group, queue string) lite.Progress { return b.view.LiteProgress(group, queue) },
 	})

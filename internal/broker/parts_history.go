@@ -13,7 +13,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/handler/admin"
 	"github.com/goddard-mq/goddard/internal/broker/state/history"
 	"github.com/goddard-mq/goddard/internal/broker/state/learnt"
-	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -46,9 +45,7 @@ func (b *Broker) openHistory(_ context.Context, d *Deps) error {
 		Dir:        filepath.Join(b.cfg.Load().Store.Root, "config"),
 		Now:        d.Clock.Now,
 		Offsets:    b.offsets,
-		Enabled:    func() bool { return b.state.Leads() && b.format.Finished() >= dataformat.V10 },
-		Record:     b.state.OptionalRecorder(history.Kind),
-		MayRecord:  func() bool { return b.recordRefusal() == nil },
+		Term:       b.state.Term(),
 		HasSlaves:  func() bool { return len(b.role.HAStatus().Connections) > 0 },
 		QueueRange: b.store.QueueRange,
 	})

@@ -20,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/replica/metasync"
 	"github.com/goddard-mq/goddard/internal/broker/replica/role"
 	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -41,8 +42,8 @@ func (b *Broker) inheritSettings(ctx context.Context, d *Deps) error {
 			return b.applySettings(keys)
 		},
 		Mirrors: b.mirrors, Leads: func() bool { return b.state.Leads() },
-		Announce: func(kind string) {
-			b.state.OptionalRecorder(kind)(nil)
+		Announce: func() {
+			b.state.Term().Write(statelog.Settings, nil)
 			b.store.Commit()
 		},
 		Members: func() (calls []datasettings.Call, err error) {

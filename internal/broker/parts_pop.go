@@ -13,6 +13,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/pop/poptrace"
 	"github.com/goddard-mq/goddard/internal/broker/produce"
 	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -42,8 +43,8 @@ func (b *Broker) openPop(_ context.Context, d *Deps) error {
 		First:         b.firstGroups,
 		Broadcast:     b.broadcasts,
 		Traces:        b.newPopTraces(),
-		Log:           popLog{b.state, b.format},
-		Refusal:       b.refusal,
+		State:         b.state,
+		Term:          b.state.Term(),
 		StoresHolders: func() bool { return b.format.Require(dataformat.Full) == nil },
 
 		Now:    func() int64 { return now().UnixMilli() },
@@ -71,7 +72,7 @@ func (b *Broker) openPop(_ context.Context, d *Deps) error {
 		},
 		Wake:    func(a store.Arrival) { s.Arrived(a.Topic, a.QueueID) },
 		Rebuild: func() error { return s.Restore(nil) }, // each group continues at its first unacknowledged message
-		Kind:    pop.Kind, Apply: s.Apply, Page: s.Page, Restore: s.Restore, Flush: s.Flush, Lead: s.Lead, Run: s.Run, RemoveTopic: s.RemoveTopic,
+		Kind:    statelog.POP.Name, Apply: s.Apply, Page: s.Page, Restore: s.Restore, Flush: s.Flush, Lead: s.Lead, Run: s.Run, RemoveTopic: s.RemoveTopic,
 	})
 	return nil
 }
@@ -112,18 +113,3 @@ func (b *Broker) wakeConsumers(topic string) {
 	b.Pop().Wake(topic)
 	b.lite.Available("", topic)
 }
-
-// popLog implements pop.Log.
-type popLog struct {
-	*state.State
-	format *dataformat.Gate
-}
-
-func (l popLog) Start() error {
-	if err := l.format.Require(dataformat.Reversible); err != nil {
-		return err
-	}
-	return l.StartRecording()
-}
-
-func (l popLog) Record(changes []byte) (wait func() error) { return l.RecordAndWait(pop.Kind, changes) }

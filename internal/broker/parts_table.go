@@ -156,7 +156,7 @@ func (b *Broker) openGroups(d *Deps, dir string) (err error) {
 		Reserved:     b.reservedForLane,
 		CreateSystem: func() bool { return b.cfg.Load().Groups.CreateSystem },
 		LMQ:          cfg.Store.LMQ.Enable,
-		Record:       func(change []byte) { b.state.Record(statelog.Group, change) },
+		Record:       func(change []byte) { b.state.Term().Write(statelog.Group, change) },
 		Committed:    func() error { return b.state.WaitCommitted() },
 		Replaced:     b.groupReplaced,
 		Changed: func(c *group.Config) {

@@ -19,7 +19,6 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
-	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/compact"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/diskshare"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/hold"
@@ -28,7 +27,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/retain"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/scrub"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/tier"
-	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/provenance"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/sleep"
@@ -83,7 +81,7 @@ func (b *Broker) createCompactor(_ context.Context, d *Deps) error {
 	b.tier.Compactor = c
 	b.state.Add(state.Component{
 		Name: protocol.PendingCompacted, Files: []string{compactfile.CatalogName},
-		Kind: compactedKind, Apply: func([]byte, int64) error { return nil }, Run: b.raiseFormatForCompaction,
+		Kind: statelog.Compacted.Name, Apply: func([]byte, int64) error { return nil }, Run: b.raiseFormatForCompaction,
 		Open: func() error { return c.Open(b.store) }, Flush: c.Flush, Close: c.Flush, Lead: c.Lead, RemoveTopic: c.RemoveTopic, RemoveBefore: c.RemoveBefore,
 		CaughtUp: func(ctx context.Context, m state.Master) error { return c.Fetch(ctx, m) }, Incomplete: c.Incomplete,
 		Pending: c.Messages, // they never expire, so the removal of the group would lose them
@@ -93,7 +91,7 @@ func (b *Broker) createCompactor(_ context.Context, d *Deps) error {
 				to.Files[compactfile.CatalogName] = catalog
 			}
 		},
-		FreesSpace: func(kind string) bool { return kind == statelog.Topic && c.Keeping() }, // the topic may be deleted
+		FreesSpace: func(kind string) bool { return kind == statelog.Topic.Name && c.Keeping() }, // the topic may be deleted
 	})
 	return nil
 }
@@ -108,25 +106,23 @@ func (b *Broker) otherCompactors(ctx context.Context) ([]compact.Master, error) 
 	return others, err
 }
 
-// compactedKind is a state record without content. Slaves raise their format when they copy it.
-const compactedKind = "compacted"
-
 // raiseFormatForCompaction raises the data format of the group once it has a compacted topic, because the retention of an older release would
 // delete last values. Compaction itself does not wait for that: a Java slave would pin the log.
 func (b *Broker) raiseFormatForCompaction(ctx context.Context) error {
 	var older faultlog.Fault
+	term := b.state.Term()
 	for pause := time.Second; ctx.Err() == nil; sleep.Beat(ctx, pause) {
 		topics := b.topics.Compacted()
-		if len(topics) == 0 {
+		if len(topics) == 0 || term.Refusal() != nil {
 			continue
 		}
-		if err := b.format.Require(dataformat.Reversible); err != nil {
+		if err := term.Prepare(statelog.Compacted); err != nil {
 			older.Failed(b.log, slog.LevelWarn, "another broker of the group may not keep the last values of compacted topics: do not make it the master",
 				"topic", topics[0], "err", err)
 			pause = 10 * time.Second
 			continue
 		}
-		b.state.Record(compactedKind, []byte("{}"))
+		term.Write(statelog.Compacted, []byte("{}"))
 		b.store.Commit()
 		<-ctx.Done()
 	}
@@ -341,7 +337,8 @@ func (b *Broker) openTier(_ context.Context, d *Deps) (err error) {
 	deps := tier.Deps{
 		Provenance: b.provenance,
 		Lost:       b.lost,
-		Logger:     b.log, FS: d.FS, Root: cfg.Store.Root, Group: cfg.Identity.Name, Archive: a, Topics: b.topics, Log: tierLog{b.state, b.format, b.offsets},
+		Logger:     b.log, FS: d.FS, Root: cfg.Store.Root, Group: cfg.Identity.Name, Archive: a, Topics: b.topics,
+		Offsets: b.offsets, Term: b.state.Term(),
 		Config: func() *tier.Config { return &b.shares.Load().Tier }, AllowJournal: b.state.AllowJournal,
 	}
 	if d.Mirror != nil {
@@ -358,7 +355,7 @@ func (b *Broker) openTier(_ context.Context, d *Deps) (err error) {
 		Rebuild: func() error {
 			return errors.New("the archived messages that this catalog lacks could not be read, and might be deleted")
 		},
-		Kind: tier.Kind, Apply: t.Apply, Page: t.Page, Restore: t.Restore, Flush: t.Flush, Lead: t.Lead, Run: t.Run, RemoveTopic: t.RemoveTopic,
+		Kind: statelog.Tier.Name, Apply: t.Apply, Page: t.Page, Restore: t.Restore, Flush: t.Flush, Lead: t.Lead, Run: t.Run, RemoveTopic: t.RemoveTopic,
 		LackKind: protocol.LackTiered, Lacks: t.CheckURL, Compare: func(ctx context.Context, _ state.Master) error { return t.CheckArchive(ctx) },
 		Backup: func(to *state.Backup) {
 			if catalog, objects := t.Snapshot(); catalog != nil {
@@ -366,26 +363,8 @@ func (b *Broker) openTier(_ context.Context, d *Deps) (err error) {
 			}
 		},
 		FreesSpace: func(kind string) bool {
-			return kind == tier.Kind || kind == statelog.Topic && t.Keeping() // the topic may be deleted, or lose its attribute
+			return kind == statelog.Topic.Name && t.Keeping() // the topic may be deleted, or lose its attribute
 		},
 	})
 	return nil
 }
-
-// tierLog implements tier.Log.
-type tierLog struct {
-	state   *state.State
-	format  *dataformat.Gate
-	offsets *offset.Table // its file says which state records the tables contain
-}
-
-func (l tierLog) Allow() error { return l.format.Require(dataformat.Reversible) }
-
-func (l tierLog) Record(change []byte) (wait func() error) {
-	if !l.state.Recording() {
-		return func() error { return nil }
-	}
-	return l.state.RecordAndWait(tier.Kind, change)
-}
-
-func (l tierLog) Save(end int64) bool { return l.offsets.FlushUpTo(end) }

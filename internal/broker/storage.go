@@ -28,6 +28,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // lockDirectory locks the data directory. It must run before any state file, such as topics.json, is opened. The broker
@@ -127,6 +128,7 @@ func (b *Broker) openTables(_ context.Context, d *Deps) error {
 		LogFileBytes: cfg.Store.LogFileBytes,
 		Format:       b.format,
 		Inventory:    b.inventory,
+		Refusal:      func() *protocol.Error { return b.role.Refusal() }, // The role is created later.
 	})
 	b.offsets.CheckDeleted(func(name string) (logEnd int64, queues int32, ok bool) {
 		c := b.topics.Get(name)

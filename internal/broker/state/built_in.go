@@ -32,7 +32,7 @@ func (s *State) builtIn() []Component {
 	const topicsFile, groupsFile = "topics.json", "subscriptionGroup.json"
 	return []Component{{
 		Name: "topics", SavedAtOnce: true, Journaled: true,
-		Kind: statelog.Topic, Apply: s.applyTopic, copy: s.copyTopics, Files: []string{topicsFile}, Flush: d.Topics.Flush,
+		Kind: statelog.Topic.Name, Apply: s.applyTopic, copy: s.copyTopics, Files: []string{topicsFile}, Flush: d.Topics.Flush,
 		Backup: func(b *Backup) { b.Files[topicsFile] = d.Topics.File() },
 		Wake: func(a store.Arrival) {
 			if s.follows() && !d.Topics.Exists(a.Topic) {
@@ -41,14 +41,14 @@ func (s *State) builtIn() []Component {
 		},
 	}, {
 		Name: "consumer groups", SavedAtOnce: true, Journaled: true,
-		Kind: statelog.Group, Apply: anywhere(d.Groups.Apply), copy: s.copyGroups, Files: []string{groupsFile}, Flush: d.Groups.Flush,
+		Kind: statelog.Group.Name, Apply: anywhere(d.Groups.Apply), copy: s.copyGroups, Files: []string{groupsFile}, Flush: d.Groups.Flush,
 		Backup: func(b *Backup) { b.Files[groupsFile] = d.Groups.File() },
 	}, {
 		Name: "request modes", SavedAtOnce: true,
-		Kind: statelog.Mode, Apply: anywhere(d.Modes.Apply), copy: s.copyModes, Files: []string{"messageRequestMode.json"},
+		Kind: statelog.Mode.Name, Apply: anywhere(d.Modes.Apply), copy: s.copyModes, Files: []string{"messageRequestMode.json"},
 	}, s.deletionComponent(), s.queueEndsComponent(), {
 		// The offsets have no Flush, because they are saved after all others: see Sync.
-		Name: "consumer offsets", Kind: statelog.Offsets, Apply: anywhere(d.Offsets.Apply), copy: s.copyOffsets,
+		Name: "consumer offsets", Kind: statelog.Offsets.Name, Apply: anywhere(d.Offsets.Apply), copy: s.copyOffsets,
 		Files: []string{"consumerOffset.json", "lmqConsumerOffset.json"}, Journaled: true,
 		Expired: s.noteRemovals,
 		Lead: func() error {
@@ -62,7 +62,7 @@ func (s *State) builtIn() []Component {
 			b.Files[name] = content
 		},
 	}, {
-		Name: "queue locks", Kind: statelog.Lock, Apply: anywhere(s.applyLock), Page: s.pageOfLocks, Restore: s.restoreLocks,
+		Name: "queue locks", Kind: statelog.Lock.Name, Apply: anywhere(s.applyLock), Page: s.pageOfLocks, Restore: s.restoreLocks,
 		Files: []string{snapshotFile}, Flush: s.saveSnapshot,
 		Backup: func(b *Backup) {
 			b.Files[snapshotFile] = javajson.Marshal(&snapshot{Locks: []group.LockChange{}, Timers: new(s.timedProgress())}, javajson.Bare)
@@ -249,7 +249,7 @@ type snapshot struct {
 
 func (s *State) recordLock(c group.LockChange) {
 	if s.Recording() {
-		s.Record(statelog.Lock, javajson.Marshal(&c, javajson.Bare))
+		s.term.Write(statelog.Lock, javajson.Marshal(&c, javajson.Bare))
 	}
 }
 

@@ -18,12 +18,12 @@ import (
 
 // Component describes one part of a broker's state, such as the topics or the timed messages. Another package owns the
 // data, usually a table, and State uses these callbacks to copy, save and delete it. The owner passes the Component to
-// State.Add, and calls State.Record with each change that the master makes. Only Name is required.
+// State.Add, and passes each change that the master makes to Term.Write. Only Name is required.
 //
 // Every component must keep these rules:
 //   - It guards its own data. Callbacks run on different goroutines, and overlap with requests and with each other
 //     unless their comments say otherwise.
-//   - It calls State.Record under the lock that orders its changes, so that the records have the same order.
+//   - It calls Term.Write under the lock that orders its changes, so that the records have the same order.
 //   - It tolerates repeated records. A file or a copy can already contain changes whose records are still to be
 //     applied. Applying an old record again, and then all later ones, must lead to the present state.
 type Component struct {
@@ -33,9 +33,9 @@ type Component struct {
 	// Copying to a slave.
 
 	// Kind identifies the component in state records and in requests for pages. Apply and Page need it. It must be
-	// unique, and must never change, because it is stored in the log.
+	// unique, and must never change. For a component with records, it is the Name of their statelog.Kind.
 	Kind string
-	// Apply applies a change that a master has passed to State.Record. physicalOffset is the position of the record. A
+	// Apply applies a change that a master has passed to Term.Write. physicalOffset is the position of the record. A
 	// slave calls Apply for the records that it receives, and a starting broker for those that its files may lack.
 	//
 	// The calls come one at a time, in the order of the log, with the lock statelog.Applier.applying held. They never
@@ -120,8 +120,8 @@ type Component struct {
 	// only logged, so the next Flush must save what Cut could not.
 	Cut func(end int64) error
 	// Lead is called at most once, when the broker becomes the master or starts as one. All records have been applied,
-	// Follow has returned, and requests cannot change anything yet. Lead may call State.Record. An error keeps the
-	// broker from becoming the master.
+	// Follow has returned, and requests cannot change anything yet. Lead may write the kinds of records that have
+	// BehindFence. An error keeps the broker from becoming the master.
 	Lead func() error
 	// Run runs on its own goroutine at the master, and must return when ctx ends. It starts after Lead, as soon as all
 	// messages of earlier masters are readable.
@@ -272,11 +272,11 @@ func (s *State) replay() error {
 // apply applies a change of the master.
 func (s *State) apply(kind string, change []byte, physicalOffset int64) error {
 	switch kind {
-	case statelog.Mark:
+	case statelog.Mark.Name:
 		if kind, change = statelog.Decode(change); !s.applies(kind) {
 			return nil
 		}
-	case statelog.Reload:
+	case statelog.Reload.Name:
 		s.CopyAgain()
 		return nil
 	}

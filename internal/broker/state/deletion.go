@@ -61,7 +61,7 @@ func (s *State) deletionComponent() Component {
 			return inOrder(t.Flush, s.removeDeletedLightQueues)
 		},
 		Cleaned: func() {
-			if begin, _ := s.store.LogRange(); s.leads.Load() || s.Complete() {
+			if begin, _ := s.store.LogRange(); s.Leads() || s.Complete() {
 				t.Confine(begin, math.MaxInt64)
 			}
 		},

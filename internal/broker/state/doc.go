@@ -9,8 +9,8 @@
 // consumer groups, the consumer offsets, the pending transactions and the progress of delayed messages. A slave keeps
 // its tables up to date like this:
 //  1. When it connects to the master, it copies all tables, page by page.
-//  2. Whenever the master changes a table, the master writes a record of that change to the commit log, using package
-//     statelog.
+//  2. Whenever the master changes a table, the master writes a record of that change to the commit log, through
+//     [State.Term].
 //  3. The slave receives these records with the log, and applies them to its own tables.
 //
 // Five features must handle all of this state, and therefore use the list of components: copying to replicas, backup,
@@ -29,6 +29,9 @@
 //
 // # Rules for all components
 //
+// A component has no rule of its own for when it may write a record. It declares a statelog.Kind, asks the term before
+// it changes its table, and then passes the change to the term. The term checks the role, the fence and the data format.
+//
 // A missing file is never treated as an empty table, because that would silently lose data. A broker whose file is
 // missing or outdated must copy the tables from another broker before it can become the master. If no other broker can
 // supply them, it either rebuilds the table, or tells the operator which file is affected and what to do. See
@@ -43,9 +46,9 @@
 //
 // # Adding a component
 //
-// To add a component, fill in a Component, pass it to State.Add, and write a test case in test/servers/contract. Copies,
-// backups and the other operations of State then include it automatically. Package smalltable has the callbacks for a
-// table that is saved as a whole.
+// To add a component, declare the kind of its records in package statelog, fill in a Component, and pass it to State.Add.
+// Copies, backups and the other operations of State then include it automatically. Write a test case in
+// test/servers/contract. Package smalltable has the callbacks for a table that is saved as a whole.
 //
 // The questions below are the contract between a component and this package. Use them as a checklist. The type
 // Component has six sections of optional fields, in the same order as these six lists. Each section documents the

@@ -17,7 +17,7 @@ const forJavaTimeout = 10 * time.Second
 
 // closeTimers closes the index of timed messages. A slave with a fixed role first prepares its store for a Java broker.
 func (s *State) closeTimers() error {
-	if s.d.FixedRole && s.d.Replica && s.known.Load() && !s.leads.Load() {
+	if s.d.FixedRole && s.d.Replica && s.known.Load() && !s.Leads() {
 		if err := s.saveForJava(); err != nil {
 			s.log.Warn("a Java broker that starts on this store may deliver delayed or timed messages again; Goddard will not", "err", err)
 		}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
-	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 )
 
 var errJournalFormat = errors.New("the data directory does not have the format for journals yet")
@@ -17,15 +17,12 @@ var errJournalFormat = errors.New("the data directory does not have the format f
 // AllowJournal implements statefile.TableOptions.AllowJournal. After a crash, a Java broker would take the snapshot for the whole table, so
 // the format of the directory rises first. That happens in the background at the master: AllowJournal does not block.
 func (s *State) AllowJournal() error {
-	if s.d.Format.Allows(dataformat.Reversible) {
+	if s.d.Format.Allows(statelog.Journals.Format) {
 		return nil
 	}
 	background.Notify(s.journalWanted)
 	return errJournalFormat
 }
-
-// journalsKind is a state record without content. Slaves raise their format when they copy it.
-const journalsKind = "journals"
 
 // journalFormatPause is the least time between two attempts to raise the format for a journal.
 const journalFormatPause = 10 * time.Second
@@ -39,14 +36,14 @@ func (s *State) journalFormatComponent() Component {
 				return nil
 			case <-s.journalWanted:
 			}
-			if err := s.d.Format.Require(dataformat.Reversible); err != nil {
+			if err := s.term.Prepare(statelog.Journals); err != nil {
 				s.log.Debug("large state files are still written whole", "reason", err)
 				background.Wait(ctx, journalFormatPause, nil)
 				continue
 			}
-			s.Record(journalsKind, []byte("{}"))
+			s.term.Write(statelog.Journals, []byte("{}"))
 			s.store.Commit()
 		}
 	}
-	return Component{Name: "journals of state files", Kind: journalsKind, Apply: func([]byte, int64) error { return nil }, Run: raise}
+	return Component{Name: "journals of state files", Kind: statelog.Journals.Name, Apply: func([]byte, int64) error { return nil }, Run: raise}
 }

@@ -31,7 +31,7 @@ func (s *State) WhenMasterHasKept(answer func(error)) {
 		answer(errOnlyKept)
 	}
 	background.Notify(s.kept.wake)
-	if s.leads.Load() { // this broker has become the master just now, so nothing sends the offsets
+	if s.Leads() { // this broker has become the master just now, so nothing sends the offsets
 		s.leadWithKept()
 	}
 }

@@ -91,7 +91,7 @@ func (s *State) lostFile(c *Component) error {
 // skips reports whether a master that starts leaves out the records of a component. An old file of offsets names an old
 // place in the log. Later runs may have changed the table without writing records, and the old ones would undo that.
 func (s *State) skips(c *Component) bool {
-	return c.SavedAtOnce && !s.d.Replica && s.lostFile(s.component(statelog.Offsets)) != nil
+	return c.SavedAtOnce && !s.d.Replica && s.lostFile(s.component(statelog.Offsets.Name)) != nil
 }
 
 // leadWithoutFiles is called when a broker becomes the master although it could not copy the tables whose files are lost.

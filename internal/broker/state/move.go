@@ -10,12 +10,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/deferred/relocate"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
-	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 )
-
-// moveKind is the kind of the empty state record before moved messages. It raises the data format of the slaves: an older broker would
-// deliver a message and its copy.
-const moveKind = "move"
 
 // moveComponent returns the task that moves waiting messages out of old log files: see package relocate.
 func (s *State) moveComponent() Component {
@@ -24,7 +19,7 @@ func (s *State) moveComponent() Component {
 		Waiting: s.waitingBytes, Prepare: s.prepareMove, Move: s.moveWaiting,
 	})
 	return Component{
-		Name: "moves of waiting messages", Kind: moveKind, Apply: func([]byte, int64) error { return nil },
+		Name: "moves of waiting messages", Kind: statelog.Move.Name, Apply: func([]byte, int64) error { return nil },
 		Run: func(ctx context.Context) error { return s.mover.Run(ctx, s.store) },
 	}
 }
@@ -35,7 +30,7 @@ func (s ForStore) Free(end int64) (keep bool) {
 	switch {
 	case !s.known.Load():
 		return true
-	case s.leads.Load():
+	case s.Leads():
 		return s.mover.Free(end)
 	}
 	return s.store.Writable() == nil
@@ -57,13 +52,13 @@ func (s *State) waitingBytes(end int64) (total int64, err error) {
 
 // prepareMove writes down the progress of delayed messages, so that the next start or master searches the log from here on for their copies.
 func (s *State) prepareMove() error {
-	if err := s.d.Format.Require(dataformat.Reversible); err != nil {
+	if refusal := s.term.Refusal(); refusal != nil { // It may last only for a moment.
+		return fmt.Errorf("%w: %w", relocate.ErrBusy, refusal)
+	}
+	if err := s.term.Prepare(statelog.Move); err != nil {
 		return err
 	}
-	if err := s.StartRecording(); err != nil {
-		return err
-	}
-	if err := errors.Join(s.RecordAndWait(moveKind, nil)(), s.RecordAndWait(statelog.Delay, s.DelayProgress())()); err != nil {
+	if err := errors.Join(s.term.Write(statelog.Move, nil).Wait(), s.term.Write(statelog.Delay, s.DelayProgress()).Wait()); err != nil {
 		return fmt.Errorf("%w: %w", relocate.ErrBusy, err) // usually the slaves are late
 	}
 	return nil

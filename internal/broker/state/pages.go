@@ -19,7 +19,7 @@ import (
 // Page serves GET_STATE (900010, Goddard only) at a master. A slave sends it before it copies the tables, and for the pages of tables. From then
 // on, the master writes all changes to its log.
 func (s *State) Page(req *protocol.GetStateHeader) (head protocol.GetStateResponse, page []byte, err error) {
-	if !s.leads.Load() {
+	if !s.Leads() {
 		return head, nil, protocol.Errorf(protocol.SlaveNotAvailable, "this broker is a slave, too")
 	}
 	s.d.Format.SavePeers()
@@ -30,7 +30,7 @@ func (s *State) Page(req *protocol.GetStateHeader) (head protocol.GetStateRespon
 	if c != nil && c.Page != nil {
 		head.Table = c.Kind
 	} else {
-		c = s.component(statelog.Lock)
+		c = s.component(statelog.Lock.Name)
 	}
 	page, head.Next = c.Page(req.After)
 	return head, page, nil
@@ -93,7 +93,7 @@ func copyComponent(ctx context.Context, m Master, c *Component, recorder string)
 		if head.Recorder != recorder {
 			return errors.New("the master has restarted while its tables were copied")
 		}
-		if head.Table != c.Kind && c.Kind != statelog.Lock { // older masters always return the locks, and name no table
+		if head.Table != c.Kind && c.Kind != statelog.Lock.Name { // older masters always return the locks, and name no table
 			return errNoComponent
 		}
 		return nil

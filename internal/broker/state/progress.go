@@ -180,13 +180,13 @@ func (s *State) recordProgress(ctx context.Context) error {
 			}
 		}
 		if n := s.d.Delay.Deliveries(); n != deliveries || old {
-			s.recorder.Append(statelog.Delay, s.DelayProgress())
+			s.term.Write(statelog.Delay, s.DelayProgress())
 			deliveries, last = n, released
 		}
 		p := s.timedProgress()
 		moved := p.First < released && p.First/s.d.LogFileBytes != timers.First/s.d.LogFileBytes
 		if p.ReadTime != timers.ReadTime || p.Due != timers.Due || moved || old {
-			s.recorder.Append(statelog.Timer, javajson.Marshal(&p, javajson.Bare))
+			s.term.Write(statelog.Timer, javajson.Marshal(&p, javajson.Bare))
 			timers, last = p, released
 		}
 		background.Wait(ctx, sleep.UntilBeat(progressInterval), nil)

@@ -17,25 +17,20 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Record writes a change of a table to the log, if changes are recorded: see Recording. It is called with the lock of the table held, so
-// that the records have the order of the changes, and does not block.
-func (s *State) Record(kind string, change []byte) { s.recorder.Append(kind, change) }
+// Term returns the only way to write state records. It refuses them until Lead.
+func (s *State) Term() *statelog.Term { return s.term }
 
-// RecordAndWait is like Record while changes are recorded. wait blocks until this very record is committed, or returns why it may not be.
-// WaitCommitted does not report a record that the log has refused, if a later one succeeds.
+// Record writes a record of a kind without rules. Use Term instead.
+func (s *State) Record(kind string, change []byte) { s.RecordAndWait(kind, change) }
+
+// RecordAndWait is like Record, and returns statelog.Pending.Wait.
 func (s *State) RecordAndWait(kind string, change []byte) (wait func() error) {
-	return s.recorder.AppendAndWait(kind, change)
+	return s.term.Write(&statelog.Kind{Name: kind, BehindFence: true}, change).Wait
 }
 
-// Recorder returns a function that calls Record for a table.
-func (s *State) Recorder(kind string) func(change []byte) {
-	return func(change []byte) { s.Record(kind, change) }
-}
-
-// OptionalRecorder is like Recorder for a table that brokers can do without. Its changes are written inside marks, which older versions
-// ignore, so they need no new data format.
+// OptionalRecorder returns a function like Record that writes inside marks.
 func (s *State) OptionalRecorder(kind string) func(change []byte) {
-	return func(change []byte) { s.Record(statelog.Mark, statelog.Encode(kind, change)) }
+	return s.term.Writer(&statelog.Kind{Name: kind, Marked: true, BehindFence: true})
 }
 
 // Recording reports whether changes are written to the log. A master starts to write them when a slave asks for the
@@ -48,8 +43,8 @@ func (s *State) StartRecording() error {
 	if s.Replayed() {
 		return nil
 	}
-	if !s.leads.Load() {
-		return protocol.Errorf(protocol.SlaveNotAvailable, "this broker is not the master of its group")
+	if !s.Leads() {
+		return statelog.ErrNotMaster
 	}
 	s.recorder.Start()
 	return s.saveMode()
@@ -77,7 +72,7 @@ func (s *State) WaitCommitted() error {
 // gapInterval is the pause before each attempt of saveAfterGaps.
 const gapInterval = 500 * time.Millisecond
 
-// saveAfterGaps saves all tables whenever the log has refused a state record, until ctx ends. The change of such a
+// saveAfterGaps saves all tables whenever a state record was refused, until ctx ends. The change of such a
 // record is only in the tables. A start must then not apply earlier records, because they would undo that change.
 func (s *State) saveAfterGaps(ctx context.Context) error {
 	for {
@@ -163,7 +158,7 @@ func (s *State) appendOffsets() {
 	s.commits.appending.Lock()
 	defer s.commits.appending.Unlock()
 	for change := s.d.Offsets.TakeChanges(); change != nil; change = s.d.Offsets.TakeChanges() {
-		s.recorder.Append(statelog.Offsets, change)
+		s.term.Write(statelog.Offsets, change)
 	}
 }
 
@@ -171,7 +166,7 @@ func (s *State) appendOffsets() {
 // the log could end with the removal of their old offsets, and applying that record after a crash would undo the reset.
 func (s *State) TopicCreated(name string, queues int32) {
 	s.d.Offsets.TopicCreated(name, queues)
-	if s.leads.Load() && s.Recording() && len(s.d.Offsets.GroupsOf(name)) > 0 {
+	if s.Leads() && s.Recording() && len(s.d.Offsets.GroupsOf(name)) > 0 {
 		s.appendOffsets()
 	}
 }
@@ -221,4 +216,4 @@ func (s *State) FlushOffsets() error {
 }
 
 // Leads reports whether the tables are changed here, and not by the records of a master.
-func (s *State) Leads() bool { return s.leads.Load() }
+func (s *State) Leads() bool { return s.term.Leads() }

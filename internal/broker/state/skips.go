@@ -12,13 +12,13 @@ import (
 
 // leadSkips starts the recording of skipped messages on a new master.
 func (s *State) leadSkips() {
-	lacksChanges := s.applier.Failure() != nil || s.lostFile(s.component(statelog.Offsets)) != nil
+	lacksChanges := s.applier.Failure() != nil || s.lostFile(s.component(statelog.Offsets.Name)) != nil
 	s.d.Offsets.LeadSkips(s.store.LogEnd, lacksChanges)
 }
 
 // noteRemovals notes the unread messages that retention has removed.
 func (s *State) noteRemovals(removals []store.Removal, _ store.Cause) {
-	if !s.leads.Load() {
+	if !s.Leads() {
 		return
 	}
 	for _, r := range removals {

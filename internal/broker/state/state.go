@@ -44,6 +44,8 @@ type Deps struct {
 	LogFileBytes int64
 	Format       *dataformat.Gate
 	Inventory    *inventory.Inventory
+	// Refusal is that of statelog.TermDeps.
+	Refusal func() *protocol.Error
 	// MoveSettings and Moved are Settings and Appended of relocate.Deps.
 	MoveSettings func() relocate.Settings
 	Moved        func(first int64, count int)
@@ -68,12 +70,12 @@ type State struct {
 	source struct{ *store.Store }
 	list   atomic.Pointer[componentList]
 
+	term     *statelog.Term
 	recorder *statelog.Recorder // of a master
 	applier  *statelog.Applier  // of a slave
 	saved    int64              // the tables in the files contain the state records below this physical offset; -1: the log has none
 
 	opened   atomic.Bool // the tables contain the committed records that the log had at the start
-	leads    atomic.Bool // the tables are changed here, not by records
 	replayed atomic.Bool // the next start applies the records that are written now: see StartRecording
 	known    atomic.Bool // all undelivered messages in the store are known
 
@@ -101,11 +103,12 @@ type State struct {
 func New(d Deps) *State {
 	s := &State{d: d, log: d.Logger, saved: d.Offsets.LogOffset(), kept: newKeptOffsets(), deleted: map[string]int64{}}
 	s.recorder = statelog.NewRecorder(&s.source, d.Host)
+	s.term = statelog.NewTerm(statelog.TermDeps{Recorder: s.recorder, Format: d.Format, Refusal: d.Refusal, StartRecording: s.StartRecording})
 	s.applier = statelog.NewApplier(&s.source, s.apply, s.unapplied)
 	s.commits.wake, s.copier.wake, s.copier.failed = make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{}, 1)
 	s.progress.searchFrom.Store(math.MaxInt64)
 	d.Locks.Record = s.recordLock
-	d.Modes.Record, d.Modes.Committed = s.Recorder(statelog.Mode), s.WaitCommitted
+	d.Modes.Record, d.Modes.Committed = s.term.Writer(statelog.Mode), s.WaitCommitted
 	s.setComponents(nil)
 	s.Add(s.builtIn()...)
 	s.Add(s.waiting()...)
@@ -181,7 +184,7 @@ func (s *State) Lead() error {
 	}
 	s.d.Topics.LogRecovered(s.store.LogEnd())
 	s.newTypes.clear()
-	s.leads.Store(true)
+	s.term.Begin()
 	var steps []func() error
 	if !followed && s.saved >= 0 {
 		steps = append(steps, s.removeUnknownQueues)
@@ -339,9 +342,9 @@ func (s *State) Sync() error {
 // LogOffset returns the physical offset below which the tables contain all state records, or -1 if there are none.
 func (s *State) LogOffset() int64 {
 	switch {
-	case !s.opened.Load() || !s.d.Replica && !s.leads.Load(): // the start has failed
+	case !s.opened.Load() || !s.d.Replica && !s.Leads(): // the start has failed
 		return s.saved
-	case s.leads.Load() && !s.recorder.On():
+	case s.Leads() && !s.recorder.On():
 		return -1
 	}
 	return s.applier.Applied()

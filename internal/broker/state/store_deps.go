@@ -13,7 +13,6 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
-	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/store"
 )
 
@@ -22,7 +21,7 @@ type ForStore struct{ *State }
 
 func (s ForStore) TopicRetention() map[string]time.Duration { return s.d.Topics.Reserved() }
 
-func (s ForStore) Copying(content []byte) error { return s.d.Format.Raise(dataformat.OfState(content)) }
+func (s ForStore) Copying(content []byte) error { return s.d.Format.Raise(statelog.FormatOf(content)) }
 
 func (s ForStore) Released(content []byte, physicalOffset int64) {
 	s.applier.Add(content, physicalOffset)
@@ -36,7 +35,7 @@ func (s ForStore) Saved() int64 {
 }
 
 // follows reports whether the broker copies a master, or waits for one.
-func (s *State) follows() bool { return s.d.Replica && !s.leads.Load() }
+func (s *State) follows() bool { return s.d.Replica && !s.Leads() }
 
 // TopicExists implements store.Topics. A slave has messages of new topics before it has the topics. So it is for a former member
 // of a broker group during recovery: the settings may only be in the log.
@@ -67,7 +66,7 @@ func (s ForStore) Found(content []byte, physicalOffset int64) {
 	if !s.opened.Load() && (physicalOffset < s.saved || s.saved < 0 && !s.d.Replica) { // recovery may read old records, too
 		return
 	}
-	if kind, change := statelog.Decode(content); kind == statelog.Topic {
+	if kind, change := statelog.Decode(content); kind == statelog.Topic.Name {
 		if name, queues := topic.TypeOf(change); name != "" {
 			s.newTypes.byTopic.Store(name, newType{queues == topic.BatchQueue, physicalOffset})
 		}
@@ -110,6 +109,9 @@ func (s ForStore) Cleaned() {
 }
 
 func (s ForStore) FreesSpace(content []byte) bool {
+	if k := statelog.KindOf(content); k != nil && k.FreesSpace {
+		return true
+	}
 	kind, _ := statelog.Decode(content)
 	return slices.ContainsFunc(s.components(), func(c *Component) bool { return c.FreesSpace != nil && c.FreesSpace(kind) })
 }

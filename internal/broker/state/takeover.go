@@ -52,7 +52,7 @@ func (s *State) Compare(ctx context.Context, m Master) (lacks []protocol.Lack) {
 // LacksOfCopy returns the undelivered messages of this master that a copy lacks, if the copy's log begins at the given
 // physical offset. It may block.
 func (s *State) LacksOfCopy(logBegin int64) []protocol.Lack {
-	if begin, _ := s.store.LogRange(); logBegin <= begin || !s.leads.Load() || logBegin <= s.Needs() {
+	if begin, _ := s.store.LogRange(); logBegin <= begin || !s.Leads() || logBegin <= s.Needs() {
 		return nil
 	}
 	text := "delayed, timed or transactional messages that the master has not delivered yet were removed here: " +

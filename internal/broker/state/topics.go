@@ -20,7 +20,7 @@ func (s *State) removeTopics(end int64, names, parents []string) error {
 	if len(names) == 0 {
 		return nil
 	}
-	d, leads := &s.d, s.leads.Load()
+	d, leads := &s.d, s.Leads()
 	read := false
 	for _, name := range names {
 		readers := d.Members.GroupsOf(name)

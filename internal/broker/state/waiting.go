@@ -22,7 +22,7 @@ func (s *State) delayComponent() Component {
 	const file = "delayOffset.json"
 	delay := s.d.Delay
 	return Component{
-		Name: protocol.PendingDelayed, Kind: statelog.Delay, Apply: anywhere(delay.Apply), copy: s.copyDelay,
+		Name: protocol.PendingDelayed, Kind: statelog.Delay.Name, Apply: anywhere(delay.Apply), copy: s.copyDelay,
 		Files: []string{file}, Flush: s.flushDelay, notRun: delay.Save,
 		Backup: func(b *Backup) { b.Files[file] = delay.Snapshot(min(s.progress.searchFrom.Load(), b.Applied)) },
 		Lead: func() error {
@@ -64,7 +64,7 @@ func (s *State) copyDelay(ctx context.Context, m Master) error {
 // flushDelay saves the progress of delayed messages. A master cannot leave that to its scheduler, because the next start skips the progress
 // records that are in the log now.
 func (s *State) flushDelay() error {
-	if !s.leads.Load() {
+	if !s.Leads() {
 		return s.d.Delay.Save()
 	}
 	if !s.progress.settled.Load() { // the progress may cover records that an election can remove
@@ -95,7 +95,7 @@ func (s *State) transactionComponent() Component {
 func (s *State) timerComponent() Component {
 	timers := s.d.Timers
 	return Component{
-		Name: protocol.PendingTimers, Kind: statelog.Timer, Apply: anywhere(s.applyTimerProgress), Lead: s.openTimers, Run: timers.Run, Close: s.closeTimers,
+		Name: protocol.PendingTimers, Kind: statelog.Timer.Name, Apply: anywhere(s.applyTimerProgress), Lead: s.openTimers, Run: timers.Run, Close: s.closeTimers,
 		Waiting: timers.Waiting, Move: timers.Move,
 		Wake: func(a store.Arrival) {
 			if a.Topic == protocol.TopicWheelTimer && !s.follows() {
@@ -106,7 +106,7 @@ func (s *State) timerComponent() Component {
 			if p := s.TimerProgress(); p != nil {
 				return p.FirstWaiting(s.store)
 			}
-			if s.leads.Load() {
+			if s.Leads() {
 				return timers.FirstUndelivered()
 			}
 			return new(timer.Progress).FirstWaiting(s.store) // a former master that has not reached the next one: any message may be undelivered

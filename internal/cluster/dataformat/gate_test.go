@@ -185,23 +185,6 @@ func TestOnlyJavaAndThePreviousReleaseAreAdmitted(t *testing.T) {
 	}
 }
 
-func TestFormatsOfStateRecords(t *testing.T) {
-	t.Parallel()
-	for want, kinds := range map[int]string{
-		Base:       "topic group mode offsets lock delay timer mark reload",
-		Reversible: "pop tier move journals cutover compacted",
-		Full:       "upgrade subgroup purge agreed deletion ends lite-subscriptions members provenance settings tails rollouts segments",
-		V10:        "coordinatedGroups offsetNotes",
-		V11:        "unknown pop-unknown",
-	} {
-		for kind := range strings.FieldsSeq(kinds) {
-			if got := OfState([]byte(kind + "\n{}")); got != want {
-				t.Errorf("kind %s needs format %d, want %d", kind, got, want)
-			}
-		}
-	}
-}
-
 func TestPromotedSlaveRemembersItsOlderMaster(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t)

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
-	"slices"
 	"strconv"
 
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
@@ -29,7 +28,7 @@ const (
 	// V10 adds Kafka's groups and the notes on offsets. Every server that can run beside this one understands it, so a
 	// broker that may write Full may also write V10.
 	V10 = 10
-	// V11 adds all kinds of state records that OfState does not name.
+	// V11 is the format of the version after 1.5.
 	V11 = 11
 	// Current is the highest format that this binary understands.
 	Current = V11
@@ -50,35 +49,6 @@ func CheckRelease(reported int) error {
 
 // Reported returns the format in an optional field of a request or response, which is 0 if the sender did not set it.
 func Reported(field int) int { return max(field, Base) }
-
-// OfState returns the format that a state record needs. The first line of its content is its kind. A kind that is not named here needs
-// V11, so a new kind cannot be copied into an unmarked directory by mistake.
-func OfState(content []byte) int {
-	kind, _, _ := bytes.Cut(content, []byte{'\n'})
-	switch {
-	case slices.Contains(baseKinds, string(kind)):
-		return Base
-	case slices.Contains(reversibleKinds, string(kind)):
-		return Reversible
-	case slices.Contains(fullKinds, string(kind)):
-		return Full
-	case slices.Contains(v10Kinds, string(kind)):
-		return V10
-	}
-	return V11
-}
-
-var v10Kinds = []string{"coordinatedGroups", "offsetNotes"}
-
-var reversibleKinds = []string{"compacted", "cutover", "journals", "move", "pop", "tier"}
-
-var fullKinds = []string{
-	"agreed", "deletion", "ends", "lite-subscriptions", "members", "provenance", "purge", "rollouts", "segments", "settings",
-	"subgroup", "tails", "upgrade",
-}
-
-// baseKinds are the kinds of state records that every release understands or may skip.
-var baseKinds = []string{"topic", "group", "mode", "offsets", "lock", "delay", "timer", "mark", "reload"}
 
 // ErrNewer is returned for a directory whose format is higher than Current.
 var ErrNewer = errors.New("a newer version of Goddard has written it")

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -103,7 +104,7 @@ func TestFormatOfAMasterWithSlaves(t *testing.T) {
 	late.copied(master)
 	late.hasFormat(dataformat.Reversible) // because of the tables
 
-	master.Probe().State.Record("journals", []byte("{}"))
+	master.Probe().State.Term().Write(statelog.Journals, []byte("{}"))
 	master.send(topic, "c", nil)
 	slave.copied(master)
 	slave.hasFormat(dataformat.Reversible)

@@ -195,7 +195,7 @@ func TestLocksDuringGetState(t *testing.T) {
 			}
 		}
 		if err := master.Probe().Store.EachRecord(0, func(r *message.Record) bool {
-			if kind, change := statelog.Decode(r.Body); r.PhysicalOffset < end && kind == statelog.Lock && bytes.Contains(change, []byte("meanwhile")) {
+			if kind, change := statelog.Decode(r.Body); r.PhysicalOffset < end && kind == statelog.Lock.Name && bytes.Contains(change, []byte("meanwhile")) {
 				recorded++
 			}
 			return r.PhysicalOffset < end

@@ -18,7 +18,7 @@ func TestSlaveCopiesTablesAfterUnappliedRecord(t *testing.T) {
 	master, slave := startGroup(t)
 	const copied = "copied topics, groups and offsets of the master"
 	before := strings.Count(slave.log.String(), copied)
-	master.Probe().State.Record(statelog.Group, []byte("{damaged"))
+	master.Probe().State.Term().Write(statelog.Group, []byte("{damaged"))
 	if err := master.Probe().State.WaitCommitted(); err != nil {
 		t.Fatal(err)
 	}
@@ -38,7 +38,7 @@ func TestReplicaWithUnappliedRecordIsSuspect(t *testing.T) {
 	g.accepts(master, "before")
 	first := follower.server.Broker()
 	g.hold(true) // it stays in the in-sync set for now
-	master.server.Broker().Probe().State.Record("of a newer version", nil)
+	master.server.Broker().Probe().State.Term().Write(&statelog.Kind{Name: "of a newer version", BehindFence: true}, nil)
 	master.server.Broker().Probe().Store.Commit()
 	follower.until("it waits as a suspect", func() bool {
 		return follower.server.Broker() != first && strings.Contains(follower.log.String(), "waits until the other brokers of the group continue without it")

@@ -10,15 +10,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // This file passes the subscriptions of a master to its slaves. The exported methods are the callbacks of a
 // state.Component. Clients of wildcard groups are left out, because their first request subscribes them.
-
-// Kind is the kind of the state records with subscriptions.
-const Kind = "lite-subscriptions"
 
 const (
 	namesPerChange = 256
@@ -73,7 +71,7 @@ func (s *Service) recordChanges() {
 	var changes []subscriptionChange
 	s.change(func() { changes, s.copies.unrecorded = s.copies.unrecorded, nil })
 	for i := range changes {
-		s.d.Record(javajson.Marshal(changes[i:i+1], javajson.Bare))
+		s.d.Term.Write(statelog.LiteSubscriptions, javajson.Marshal(changes[i:i+1], javajson.Bare))
 	}
 }
 

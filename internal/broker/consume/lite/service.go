@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
@@ -36,6 +37,7 @@ type Deps struct {
 	Groups  *group.Table
 	Offsets *offset.Table
 	Store   Store
+	Term    *statelog.Term
 	Enabled bool // whether the store supports light message queues (LMQs)
 	// Pop delivers messages from a light message queue, through package pop.
 	Pop func(context.Context, *protocol.PopHeader) (*protocol.PopResult, error)
@@ -45,8 +47,6 @@ type Deps struct {
 	Positions func(group string) iter.Seq2[string, int64]
 	// Leads reports whether the broker is the master.
 	Leads func() bool
-	// Record writes a state record of the kind Kind. It does not block.
-	Record func(change []byte)
 	// Remove deletes light message queues, together with the progress of the groups that read them. It blocks.
 	Remove func(queues ...string) error
 	// Limit takes the full size limit of a table, and returns the limit that the broker's memory allows, which may

@@ -138,7 +138,7 @@ func (s *Service) levelOf(err error) slog.Level {
 	if !ok || refusal.Code != protocol.ServiceNotAvailable {
 		return slog.LevelError
 	}
-	if refusal == errNotMaster || refusal == errClosed || s.d.Refusal() != nil {
+	if refusal == errNotMaster || refusal == errClosed || s.d.Term.Refusal() != nil {
 		return slog.LevelWarn // The broker is stopping, or its role forbids writes.
 	}
 	return slog.LevelError // For example, this broker is the master but cannot write its log.

@@ -187,5 +187,5 @@ func (e *expirer) confirmForwarded(k key, copied forwarded) error {
 		e.notePop(k.group, 0)
 		e.popping.checkAt.Store(0)
 	}
-	return e.d.Log.SaveOffsets() // copiedBefore finds only the copies of one round
+	return e.d.State.SaveOffsets() // copiedBefore finds only the copies of one round
 }

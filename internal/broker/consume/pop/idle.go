@@ -63,7 +63,7 @@ func (s *Service) release(ctx context.Context, cursors map[*queue]int64) error {
 		return err
 	}
 	recorded := make(chanWaiter, 1)
-	s.d.Log.WhenOffsetsCommitted(recorded.Committed)
+	s.d.State.WhenOffsetsCommitted(recorded.Committed)
 	if err := recorded.wait(ctx); err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -167,12 +168,12 @@ func (s *Service) recordLocked() (wait func() error) {
 	}
 	out.restart()
 	if len(s.table.cuts) == 0 {
-		return s.d.Log.Record(out.buffer)
+		return s.d.Term.Write(statelog.POP, out.buffer).Wait
 	}
 	var waits []func() error
 	from := 0
 	for _, to := range append(slices.Clip(s.table.cuts), len(out.buffer)) {
-		waits = append(waits, s.d.Log.Record(out.buffer[from:to]))
+		waits = append(waits, s.d.Term.Write(statelog.POP, out.buffer[from:to]).Wait)
 		from = to
 	}
 	return func() (err error) {

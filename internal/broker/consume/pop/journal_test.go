@@ -9,23 +9,27 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual/testterm"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// scriptedLog is a Log whose first record has a planned outcome.
+// scriptedLog is the term of a master whose first record has a planned outcome.
 type scriptedLog struct {
-	Log
-	startErr, recordErr error
-	records             int
+	*testterm.Master
+	recordErr error
+	records   int
 }
 
-func (l *scriptedLog) Start() error { return l.startErr }
-
-func (l *scriptedLog) Record([]byte) func() error {
-	l.records++
-	err := l.recordErr
-	l.recordErr = nil
-	return func() error { return err }
+func newScriptedLog(t *testing.T) *scriptedLog {
+	l := new(scriptedLog)
+	l.Master = testterm.New(t, nil, func(*statelog.Kind, []byte) error {
+		l.records++
+		err := l.recordErr
+		l.recordErr = nil
+		return err
+	})
+	return l
 }
 
 // An ack that ends no lease may be meant for the next master. Only a committed record shows that there is none.
@@ -39,19 +43,17 @@ func TestOnlyAWorkingMasterConfirmsAnAck(t *testing.T) {
 	}{
 		"a working master":      {func(*Service, *scriptedLog) {}, true, true},
 		"the record fails":      {func(_ *Service, l *scriptedLog) { l.recordErr = failure }, true, false},
-		"the log cannot start":  {func(_ *Service, l *scriptedLog) { l.startErr = failure }, false, false},
+		"the log cannot start":  {func(_ *Service, l *scriptedLog) { l.StartErr = failure }, false, false},
 		"a replica":             {func(s *Service, _ *scriptedLog) { s.leading = false }, false, false},
 		"a broker that stops":   {func(s *Service, _ *scriptedLog) { s.journal.closed = true }, false, false},
 		"too many changes wait": {func(s *Service, _ *scriptedLog) { s.table.out.buffer = make([]byte, maxUncommitted) }, true, false},
-		"the broker refuses": {func(s *Service, _ *scriptedLog) {
-			s.d.Refusal = func() *protocol.Error { return failure }
-		}, false, false},
+		"the broker refuses":    {func(_ *Service, l *scriptedLog) { l.Fence(failure) }, false, false},
 	} {
 		t.Run(situation, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				log := new(scriptedLog)
+				log := newScriptedLog(t)
 				s := &Service{table: newTable(), leading: true}
-				s.d = Deps{Log: log, Refusal: func() *protocol.Error { return nil }}
+				s.d = Deps{Term: log.Term}
 				row.change(s, log)
 				done := make(chanWaiter, 1)
 				err := s.StartBatchAck([]protocol.BatchAck{{ConsumerGroup: "g", Topic: "t", Retry: "0", Bits: []byte{1}}}, nil, done)
@@ -81,7 +83,8 @@ func TestOnlyAChangeOfRoleIsAWarning(t *testing.T) {
 		{protocol.Errorf(protocol.ServiceNotAvailable, "cannot write to the log"), nil, slog.LevelError},
 		{errors.New("cannot read a message"), resigned, slog.LevelError},
 	} {
-		s := &Service{d: Deps{Refusal: func() *protocol.Error { return row.refusal }}}
+		s := &Service{d: Deps{Term: newScriptedLog(t).Term}}
+		s.d.Term.Fence(row.refusal)
 		if got := s.levelOf(row.err); got != row.want {
 			t.Errorf("%v is logged as %v, want %v", row.err, got, row.want)
 		}

@@ -33,7 +33,7 @@ func (s *Service) currentLocked(k key) *queue {
 // reset still pending, and drop the leases that are made now. It blocks.
 func (s *Service) saveMoved() {
 	if s.moved.Load() && s.moved.Swap(false) {
-		_ = s.d.Log.SaveOffsets() // the table logs the error, and is saved again at intervals
+		_ = s.d.State.SaveOffsets() // the table logs the error, and is saved again at intervals
 	}
 }
 

@@ -216,7 +216,7 @@ func (s *Service) Waiting(h *protocol.PollingInfoHeader, from Peer) (int, error)
 
 // serve makes the first attempt to answer a request, and lets it wait if that finds nothing.
 func (s *Service) serve(p *poll, kind, expression string) {
-	if err := s.d.Refusal(); err != nil { // a slave must not create the group
+	if err := s.d.Term.Refusal(); err != nil { // a slave must not create the group
 		p.end(err)
 		return
 	}

@@ -95,7 +95,7 @@ func (s *Service) importAll(ctx context.Context) error {
 	if err := s.commit(); err != nil {
 		return err
 	}
-	if err := s.d.Log.SaveOffsets(); err != nil {
+	if err := s.d.State.SaveOffsets(); err != nil {
 		return err
 	}
 	for id, next := range reached {

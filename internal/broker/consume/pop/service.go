@@ -14,6 +14,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/firstgroup"
 	"github.com/goddard-mq/goddard/internal/broker/consume/newqueue"
 	"github.com/goddard-mq/goddard/internal/broker/consume/permit"
+	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/retry"
@@ -24,9 +26,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
-
-// Kind is the kind of the state records that this package writes to the message log. See package statelog.
-const Kind = "pop"
 
 // Deps holds the dependencies of a Service. The Service calls the functions each time it needs their values, so the
 // values may change.
@@ -46,12 +45,11 @@ type Deps struct {
 	NewQueues *newqueue.Starter
 	First     *firstgroup.Rule
 	Broadcast *broadcast.Service
-	Log       Log
+	State     *state.State
+	Term      *statelog.Term
 	Config    func() *Config
 	Broker    func() Broker
 	Now       func() int64 // returns the current time in Unix milliseconds
-	// Refusal returns the reason why the broker cannot change the POP state now, or nil if it can.
-	Refusal func() *protocol.Error
 	// StoresHolders reports whether the cluster's data format allows storing which client holds a lease. It may
 	// block.
 	StoresHolders func() bool
@@ -76,25 +74,6 @@ type Broker struct {
 	Readable          bool
 	PropertyLimit     int  // the maximum size of a message's properties, in bytes
 	QuickRetries      bool // see protocol.QuickRetriesKey
-}
-
-// Log is the part of a master's commit log that the Service needs to write state records. The broker implements it with
-// state.State.
-type Log interface {
-	// Start makes the master write state records even if it has no slaves. It is called before the first Record, and
-	// may block. After an error, it is called again later.
-	Start() error
-	// Record appends a state record without blocking. The returned function blocks until the record is committed.
-	// If the record may not have been committed, that function returns the reason.
-	Record(changes []byte) (wait func() error)
-	// SaveOffsets blocks until the offset table is saved.
-	SaveOffsets() error
-	// WhenOffsetsCommitted calls use with nil when all changes of consumer offsets so far are in committed records. If
-	// they may not have been committed, it calls use with the reason. use may run before the method returns, or on
-	// another goroutine, and must not block.
-	WhenOffsetsCommitted(use func(error))
-	// AllowJournal returns nil if the state file may have a journal. See statefile.TableOptions.
-	AllowJournal() error
 }
 
 // Peer is the sender of a request.
@@ -127,7 +106,7 @@ type Service struct {
 	polls     polls
 	available vsync.Pointer[func(group, topic string)]
 
-	// started is true once Log.Start has succeeded.
+	// started is true once Term.Prepare has succeeded.
 	started atomic.Bool
 	// moved is true if a queue has restarted at an offset from the offset table, which saveMoved must then save.
 	moved atomic.Bool
@@ -172,19 +151,19 @@ func Open(d Deps) (*Service, error) {
 	return s, s.load()
 }
 
-// Started reports whether Log.Start has succeeded. From then on, requests that change the state do not block. Only
+// Started reports whether Term.Prepare has succeeded. From then on, requests that change the state do not block. Only
 // the first requests after the start of the broker may block.
 func (s *Service) Started() bool { return s.started.Load() }
 
 // admit returns an error if the POP state cannot be changed now. It may block if Started reports false.
 func (s *Service) admit() error {
-	if err := s.d.Refusal(); err != nil {
+	if err := s.d.Term.Refusal(); err != nil {
 		return err
 	}
 	if s.started.Load() {
 		return nil
 	}
-	if err := s.d.Log.Start(); err != nil {
+	if err := s.d.Term.Prepare(statelog.POP); err != nil {
 		return protocol.Errorf(protocol.ServiceNotAvailable, "POP consumption is not available yet: %v", err)
 	}
 	s.mu.Lock()

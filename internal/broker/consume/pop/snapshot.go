@@ -44,7 +44,7 @@ func (s *Service) path() string { return filepath.Join(s.d.Root, "config", FileN
 
 func (s *Service) load() error {
 	s.snapshot.file = statefile.NewTable(statefile.TableOptions{
-		FS: s.d.FS, Path: s.path(), Logger: s.d.Logger, Strict: true, BeforeSave: s.syncLog, AllowJournal: s.d.Log.AllowJournal,
+		FS: s.d.FS, Path: s.path(), Logger: s.d.Logger, Strict: true, BeforeSave: s.syncLog, AllowJournal: s.d.State.AllowJournal,
 		Encode: func(w *bufio.Writer) error {
 			_, err := w.Write(s.encode())
 			return err

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/table/smalltable"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
@@ -21,8 +22,6 @@ import (
 )
 
 const (
-	// Kind is the kind of the state records of a Memory. Each record has all filters.
-	Kind = "rollouts"
 	// FileName is the name of the file of a Memory in the config directory.
 	FileName = "filterRollouts.json"
 
@@ -150,11 +149,10 @@ func (m *Memory) save() {
 	}
 }
 
-// Run stores the different filters that s finds at a master, until ctx ends. It passes each change to record, which
-// may block, and returns false if it must be called again later.
+// Run stores the different filters that s finds at a master, until ctx ends.
 //
 // A filter stays for returnTime after its member has left, because members also leave when the broker stops.
-func (m *Memory) Run(ctx context.Context, s *Service, record func([]byte) bool) error {
+func (m *Memory) Run(ctx context.Context, s *Service, term *statelog.Term) error {
 	seen := map[storedFilter]time.Time{}
 	for _, f := range m.table.Load().Filters {
 		seen[f] = time.Now()
@@ -172,7 +170,7 @@ func (m *Memory) Run(ctx context.Context, s *Service, record func([]byte) bool) 
 		}
 		m.save()
 		if unrecorded {
-			unrecorded = !record(encode(m.table.Load()))
+			unrecorded = !m.record(term)
 		}
 		pause := sweepPause
 		if len(seen) == 0 && !unrecorded && len(s.subscriptions()) == 0 {
@@ -181,6 +179,15 @@ func (m *Memory) Run(ctx context.Context, s *Service, record func([]byte) bool) 
 		background.Wait(ctx, pause, m.begun)
 	}
 	return nil
+}
+
+// record writes all filters to the log. It may block, and returns false if it must be called again later.
+func (m *Memory) record(term *statelog.Term) (done bool) {
+	// A master without slaves keeps its format. Until the upgrade is finished, a slave relies on the members that it inherits.
+	if !term.Recording() || !term.Finished(statelog.Rollouts) {
+		return true
+	}
+	return term.Prepare(statelog.Rollouts) == nil && term.Write(statelog.Rollouts, encode(m.table.Load())).Refused() == nil
 }
 
 // fitting returns the sorted filters, up to maxStoredBytes.

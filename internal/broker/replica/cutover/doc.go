@@ -8,7 +8,8 @@
 //
 //   - The old site is the cluster that the clients leave. The mirror is the cluster that they move to.
 //   - A fence keeps the master of the old site from storing any more messages. The fence is stored and replicated like
-//     the broker's other tables, so it survives elections and restarts.
+//     the broker's other tables, so it survives elections and restarts. The log can still grow by some kinds of state
+//     records: see statelog.Kind.BehindFence.
 //   - The promotion is the step in which the mirror stops copying and begins to accept messages itself. This step
 //     removes the fence that the mirror has copied from the old site.
 //   - The tail consists of the last messages of the old site that the mirror never got. A tail exists only if an

@@ -6,13 +6,13 @@ package cutover
 import (
 	"errors"
 
-	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/observe/events"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Refusal returns the response of a fenced master to everything that only a master serves, or nil. The request was not executed.
-func (t *Table) Refusal() *protocol.Error { return t.refusal.Load() }
+func (t *Table) Refusal() *protocol.Error { return t.term.Fenced() }
 
 // Fenced reports whether the group is fenced, also at a slave.
 func (t *Table) Fenced() bool { return !t.now.Load().FencedFor.IsZero() }
@@ -22,13 +22,13 @@ func (t *Table) enforce() {
 	site := t.now.Load().FencedFor
 	if site.IsZero() {
 		t.d.Store.Fence(nil)
-		if t.refusal.Swap(nil) != nil {
+		if t.term.Fence(nil) != nil {
 			t.d.Logger.Info("this broker group is no longer fenced", events.Mirror.Attr())
 		}
 		return
 	}
 	refusal := protocol.Errorf(protocol.ServiceNotAvailable, "this broker group is fenced: its mirror at %s stores the messages", site)
-	if t.refusal.Swap(refusal) == nil {
+	if t.term.Fence(refusal) == nil {
 		t.d.Logger.Warn("this broker group is fenced and stores no messages: its mirror does", "mirror", site.String(), events.Mirror.Attr())
 	}
 	t.d.Store.Fence(refusal)
@@ -46,15 +46,12 @@ func (t *Table) setFence(site protocol.Site) error {
 	if err := next.FencedFor.CheckOrder(site); err != nil {
 		return err
 	}
-	if err := t.d.State.StartRecording(); err != nil {
-		return err
-	}
-	if err := t.d.Format.Require(dataformat.Reversible); err != nil { // a Java slave would ignore the fence
+	if err := t.term.Prepare(statelog.Fence); err != nil {
 		return protocol.Errorf(protocol.SystemError, "%v", err)
 	}
 	next.FencedFor = site
 	t.now.Store(&next)
 	t.enforce()
-	wait := t.d.State.RecordAndWait(kind, t.encode())
-	return errors.Join(wait(), t.d.Store.Sync(), t.now.Flush())
+	record := t.term.Write(statelog.Fence, t.encode())
+	return errors.Join(record.Wait(), t.d.Store.Sync(), t.now.Flush())
 }

@@ -11,11 +11,11 @@ import (
 	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/smalltable"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
-	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/vsync"
@@ -24,7 +24,6 @@ import (
 )
 
 const (
-	kind          = "cutover" // of the state records, each of which has the whole table
 	fileName      = "cutover.json"
 	maxPromotions = 32 // that are remembered
 )
@@ -34,7 +33,6 @@ type Deps struct {
 	Logger  *slog.Logger
 	FS      vfs.FS
 	Root    string // of the store
-	Format  *dataformat.Gate
 	State   *state.State
 	Store   *store.Store
 	Topics  *topic.Table
@@ -53,8 +51,8 @@ type Deps struct {
 type Table struct {
 	d        Deps
 	now      *stored
-	refusal  atomic.Pointer[protocol.Error] // of a fenced master
-	leads    atomic.Bool                    // no promotion is pending
+	term     *statelog.Term
+	leads    atomic.Bool // no promotion is pending
 	informed informed
 	seekers  informed // the clients of endpoints that have asked for an offset, and may read anywhere
 	held     informed // the topics in which HoldsRead has held back a read
@@ -106,9 +104,9 @@ func Open(d Deps) (*Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &Table{d: d, now: s}
+	t := &Table{d: d, now: s, term: d.State.Term()}
 	d.State.Add(state.Component{
-		Name: "fence and promotions", Kind: kind, Files: []string{fileName}, SavedAtOnce: true,
+		Name: "fence and promotions", Kind: statelog.Fence.Name, Files: []string{fileName}, SavedAtOnce: true,
 		Flush:   s.Flush,
 		Lead:    t.lead,
 		Apply:   s.Apply,
@@ -117,8 +115,7 @@ func Open(d Deps) (*Table, error) {
 		Rebuild: func() error {
 			return errors.New("the file says whether another site stores the messages of this group")
 		},
-		Backup:     func(*state.Backup) {},                   // a restored cluster is a site of its own
-		FreesSpace: func(k string) bool { return k == kind }, // a full disk is a reason to move
+		Backup: func(*state.Backup) {}, // a restored cluster is a site of its own
 	})
 	t.openMarks()
 	return t, nil
@@ -142,7 +139,7 @@ func (t *Table) lead() error {
 		known := t.now.Load().Promotions
 		p.Time = t.d.Store.TimeOfDay().UnixMilli()
 		t.now.Store(&protocol.CutoverState{Promotions: append(slices.Clone(known[max(len(known)+1-maxPromotions, 0):]), p)})
-		t.d.State.OptionalRecorder(kind)(t.encode())
+		t.term.Write(statelog.Promotion, t.encode())
 	}
 	t.leads.Store(true)
 	t.enforce()

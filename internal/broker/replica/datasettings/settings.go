@@ -49,7 +49,7 @@ type Deps[T any] struct {
 	// The following functions are not called by Open.
 
 	Apply    func(keys []string) error // passes changed settings to the parts of the broker
-	Announce func(kind string)         // writes an optional state record at a master
+	Announce func()                    // writes a record of the kind statelog.Settings
 	Leads    func() bool               // reports whether the broker is the master
 	Mirrors  func() bool               // reports whether the broker copies another cluster
 	// Members returns a function for each other broker of the group that sends it a request.

@@ -13,13 +13,11 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
-
-// kind is that of the state record that announces a change. It has no content, so that an old record cannot bring back old values.
-const kind = "settings"
 
 const (
 	requestTimeout = 5 * time.Second
@@ -34,7 +32,7 @@ type Call = func(ctx context.Context, timeout time.Duration, req *remoting.Comma
 // Component returns the entry for the list of the broker's stateful parts.
 func (s *Settings[T]) Component() state.Component {
 	return state.Component{
-		Name: "settings of the data", Kind: kind, Files: []string{fileName}, Derived: true,
+		Name: "settings of the data", Kind: statelog.Settings.Name, Files: []string{fileName}, Derived: true,
 		Apply: func([]byte, int64) error { background.Notify(s.changed); return nil },
 		CaughtUp: func(ctx context.Context, m state.Master) error {
 			s.master.Store(&m)
@@ -142,7 +140,7 @@ func (s *Settings[T]) lead(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-s.changed:
-			s.d.Announce(kind)
+			s.d.Announce()
 		case <-search:
 			s.resetRemoved(ctx)
 		}

@@ -28,8 +28,9 @@ type session struct {
 	asks    chan chan struct{} // see awaitLog
 	wake    chan struct{}
 	ended   chan struct{}
-	// finishing is set while the log is copied only for awaitLog. A fenced source still writes state records. A broker with more of them than
-	// the first master would have to cut its log, and then read all of it again.
+	// finishing is set while the log is copied only for awaitLog. A fenced source still writes some state records
+	// (statelog.Kind.BehindFence). A broker with more of them than the first master would have to cut its log, and then
+	// read all of it again.
 	finishing atomic.Pointer[time.Time] // until when
 
 	// Used by copyLog only.

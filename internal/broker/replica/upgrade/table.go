@@ -12,16 +12,14 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/table/smalltable"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 )
 
-const (
-	kind     = "upgrade" // of the state record with which a master raises the format of its replicas
-	fileName = "upgrade.json"
-)
+const fileName = "upgrade.json"
 
 // progress is the content of the file. Records and pages have only Finished and Stored.
 type progress struct {
@@ -39,7 +37,7 @@ func decode(b []byte) (progress, error) {
 // Component returns the entry for the list of the broker's stateful parts. A lost file only makes the upgrade wait again.
 func (u *Upgrade) Component() state.Component {
 	return state.Component{
-		Name: "finished upgrades", Kind: kind, Files: []string{fileName}, Derived: true,
+		Name: "finished upgrades", Kind: statelog.Upgrade.Name, Files: []string{fileName}, Derived: true,
 		Apply: u.apply, Page: func(string) ([]byte, string) { return u.encode(), "" }, Restore: u.restore,
 		Run: u.lead, Close: u.close,
 	}

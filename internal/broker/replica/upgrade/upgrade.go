@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -34,10 +35,7 @@ type Deps struct {
 	// New is set for a master without controllers whose directory no broker has used before.
 	New    bool
 	LogEnd func() int64
-	// Record writes a state record if the master has replicas, and blocks until it is committed.
-	Record func(kind string, change []byte) error
-	// Refusal returns why the master must not write now, or nil.
-	Refusal func() *protocol.Error
+	Term   *statelog.Term
 	// Mirrors reports whether the group copies another cluster.
 	Mirrors func() bool
 	// Controllers sends a request to their leader, see Controllers.Ask. nil: the group has no controllers.
@@ -119,7 +117,7 @@ func (u *Upgrade) Status(ctx context.Context) protocol.UpgradeStatus {
 
 // Finish finishes the upgrade at a master. It returns when the controllers have stored that, and the group has the newest format.
 func (u *Upgrade) Finish(ctx context.Context) error {
-	if refusal := u.d.Refusal(); refusal != nil {
+	if refusal := u.d.Term.Refusal(); refusal != nil {
 		return refusal
 	}
 	if s := u.Status(ctx); len(s.Blockers) > 0 {
@@ -131,7 +129,7 @@ func (u *Upgrade) Finish(ctx context.Context) error {
 	if err := u.d.Format.FinishAndRaise(dataformat.Current); err != nil {
 		return err
 	}
-	return u.d.Record(kind, u.encode()) // a replica that misses the record raises its format when it connects
+	return u.d.Term.Write(statelog.Upgrade, u.encode()).Wait() // a replica that misses the record raises its format when it connects
 }
 
 // decide has the controllers finish the upgrade of the cluster, if there are any.

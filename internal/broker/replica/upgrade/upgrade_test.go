@@ -17,8 +17,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual/testterm"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -43,8 +45,7 @@ func withMaster(t *testing.T, test func(m *master)) {
 		m.slave.Store(dataformat.Current)
 		m.deps = Deps{
 			Logger: slog.New(slog.DiscardHandler), FS: vfs.OS, Root: t.TempDir(), Config: func() *Config { return &m.cfg },
-			LogEnd: func() int64 { return m.logEnd }, Refusal: func() *protocol.Error { return nil }, Mirrors: func() bool { return false },
-			Record: func(string, []byte) error { m.records.Add(1); return nil },
+			LogEnd: func() int64 { return m.logEnd }, Mirrors: func() bool { return false },
 		}
 		m.noError(os.Mkdir(filepath.Join(m.deps.Root, "config"), 0o700))
 		defer func() { m.stop() }()
@@ -65,6 +66,7 @@ func (m *master) start() {
 		return []dataformat.Member{{Addr: "slave:1", Format: int(m.slave.Load())}}, nil
 	}})
 	m.noError(err)
+	m.deps.Term = testterm.New(m.t, m.deps.Format, func(*statelog.Kind, []byte) error { m.records.Add(1); return nil }).Term
 	m.Upgrade = Open(m.deps)
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup

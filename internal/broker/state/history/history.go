@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
@@ -22,8 +23,6 @@ import (
 )
 
 const (
-	// Kind is the kind of the history's state records.
-	Kind     = "history"
 	fileName = "groupHistory.bin"
 
 	sampleSeconds = 15
@@ -45,11 +44,7 @@ type Deps struct {
 	Dir     string // the config directory
 	Now     func() time.Time
 	Offsets *offset.Table
-	// Enabled reports whether the master may begin to keep a history.
-	Enabled func() bool
-	// Record writes a state record. While MayRecord returns false, for example behind a fence, the records wait.
-	Record    func(change []byte)
-	MayRecord func() bool
+	Term    *statelog.Term
 	// HasSlaves reports whether a slave is connected to this master.
 	HasSlaves func() bool
 	// QueueRange returns the offsets of the stored messages of a queue.
@@ -109,7 +104,7 @@ func Open(d Deps) *History {
 func (h *History) Component() state.Component {
 	return state.Component{
 		Name:    "history of groups",
-		Kind:    Kind,
+		Kind:    statelog.History.Name,
 		Apply:   h.apply,
 		Page:    h.page,
 		Restore: h.restore,

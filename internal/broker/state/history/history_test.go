@@ -11,9 +11,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual/testterm"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -69,14 +71,13 @@ func (s *site) open(dir string) *History {
 		Dir:        dir,
 		Now:        s.now,
 		Offsets:    s.offsets,
-		Enabled:    func() bool { return true },
-		MayRecord:  func() bool { return true },
 		HasSlaves:  func() bool { return !s.alone },
 		QueueRange: func(string, int32) (int64, int64) { return s.first, 1 << 40 },
-		Record: func(change []byte) {
+		Term: testterm.New(s.t, nil, func(_ *statelog.Kind, change []byte) error {
 			s.recorded += len(change)
 			noError(s.t, s.slave.apply(change, 0))
-		},
+			return nil
+		}).Term,
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -23,7 +24,7 @@ const savePause = 200 * time.Millisecond
 
 // begin starts to make steps, unless it has done so before. It reports whether steps are made.
 func (h *History) begin() bool {
-	if !h.d.Enabled() {
+	if !h.d.Term.Leads() || !h.d.Term.Finished(statelog.History) {
 		return false
 	}
 	h.mu.Lock()
@@ -75,16 +76,16 @@ func (h *History) run(ctx context.Context) error {
 	}
 }
 
-// save writes the new entries to the log and to the file.
+// save writes the new entries to the log and to the file. Behind a fence, the records wait.
 func (h *History) save() error {
 	var records [][]byte
-	if h.d.MayRecord() {
+	if h.d.Term.Check(statelog.History) == nil {
 		h.mu.Lock()
 		records, h.unrecorded = h.unrecorded, nil
 		h.mu.Unlock()
 	}
 	for _, record := range records {
-		h.d.Record(record)
+		h.d.Term.Write(statelog.History, record)
 	}
 	return h.file.Flush()
 }

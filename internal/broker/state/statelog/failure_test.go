@@ -19,7 +19,7 @@ func TestAppliedStopsAtFailure(t *testing.T) {
 	r := NewRecorder(l, netip.AddrPort{})
 	r.Start()
 	for _, change := range []string{"good", "bad", "later"} {
-		r.Append(Topic, []byte(change))
+		r.append(Topic, []byte(change))
 	}
 	l.release(store.OK)
 	var applied []string

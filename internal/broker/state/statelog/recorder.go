@@ -20,7 +20,7 @@ type Log interface {
 	Commit()
 }
 
-// Recorder writes the changes of a master's tables to the message log, as state records.
+// Recorder appends the state records of a Term to the message log, and reports when they are committed.
 type Recorder struct {
 	id      string
 	log     Log
@@ -58,43 +58,30 @@ func (r *Recorder) ID() string { return r.id }
 // On reports whether the recorder writes changes to the log. r may be nil.
 func (r *Recorder) On() bool { return r != nil && r.on.Load() }
 
-// Append writes a change to the log if the recorder is on. It does not block. The caller must hold the lock of the
-// changed table, so that the records have the same order as the changes.
-func (r *Recorder) Append(kind string, change []byte) {
-	if r.On() {
-		r.append(kind, change)
-	}
-}
-
-// AppendAndWait is like Append, but may be called only if the recorder is on. The returned function blocks until
-// the record is committed. If the record may not have been committed, that function returns the reason.
-func (r *Recorder) AppendAndWait(kind string, change []byte) (wait func() error) {
-	record := r.append(kind, change)
-	return func() error {
-		result := make(chan error, 1)
-		record.then(func(err error) { result <- err })
-		r.log.Commit()
-		return <-result
-	}
-}
-
-func (r *Recorder) append(kind string, change []byte) *outcome {
+// append writes a change to the log. It does not block, and may be called only if the recorder is on.
+func (r *Recorder) append(kind *Kind, change []byte) *outcome {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	return r.appendLocked(kind, change)
+}
+
+func (r *Recorder) appendLocked(kind *Kind, change []byte) *outcome {
 	if r.lost.Swap(false) {
-		r.appendLocked(Reload, nil)
+		r.log.AppendState(Encode(Reload, nil), r.host, &outcome{recorder: r})
 	}
-	r.appendLocked(kind, change)
+	r.last = &outcome{recorder: r}
+	r.log.AppendState(Encode(kind, change), r.host, r.last)
 	return r.last
 }
 
-func (r *Recorder) appendLocked(kind string, change []byte) {
-	r.last = &outcome{recorder: r}
-	r.log.AppendState(Encode(kind, change), r.host, r.last)
-}
-
-// Gaps returns a channel that has an element after the log has refused a record.
+// Gaps returns a channel that has an element after the log or the Term has refused a record.
 func (r *Recorder) Gaps() <-chan struct{} { return r.gaps }
+
+// noteGap is called if a table has a change that the log lacks.
+func (r *Recorder) noteGap() {
+	r.lost.Store(true)
+	background.Notify(r.gaps)
+}
 
 // Committed calls use with nil when all changes that were appended so far are committed. If they may not have been
 // committed, it calls use with the reason. use may be called before Committed returns, or later on a goroutine of
@@ -118,7 +105,9 @@ func (r *Recorder) Committed(use func(error)) {
 // Barrier is like Committed, but waits for everything that is in the log now, including messages.
 func (r *Recorder) Barrier(use func(error)) {
 	// Append an empty record and wait for it. Once that record is committed, so is everything before it in the log.
-	r.Append(Mark, nil)
+	if r.On() {
+		r.append(Mark, nil)
+	}
 	r.Committed(use)
 }
 
@@ -166,8 +155,7 @@ func (o *outcome) Appended(a *store.Appended) {
 				"see 'goddard cluster describe'")
 	case !a.Status.Stored():
 		if !a.InLog() {
-			o.recorder.lost.Store(true)
-			background.Notify(o.recorder.gaps)
+			o.recorder.noteGap()
 		}
 		o.err = protocol.Errorf(protocol.ServiceNotAvailable,
 			"the change cannot be written to the log, and may be lost when another broker becomes master: %v", a.Err)

@@ -79,7 +79,9 @@ func TestRecorder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &memoryLog{}
 		r := NewRecorder(l, netip.AddrPort{})
-		r.Append(Topic, []byte("a"))
+		term := NewTerm(TermDeps{Recorder: r})
+		term.Begin()
+		term.Write(Topic, []byte("a"))
 		if err := r.Wait(); err != nil || len(l.records) > 0 {
 			t.Fatalf("before Start: %v, %s", err, l.contents())
 		}
@@ -95,21 +97,21 @@ func TestRecorder(t *testing.T) {
 			l.release(s)
 			return <-done
 		}
-		r.Append(Topic, []byte("b"))
+		r.append(Topic, []byte("b"))
 		if err := wait(store.OK); err != nil {
 			t.Error(err)
 		}
-		r.Append(Topic, []byte("c"))
+		r.append(Topic, []byte("c"))
 		if err := wait(store.FlushSlaveTimeout); err == nil {
 			t.Error("no error although the slaves did not confirm the record")
 		}
 		l.full = true
-		r.Append(Group, []byte("lost"))
+		r.append(Group, []byte("lost"))
 		if err := wait(store.OK); err == nil {
 			t.Error("no error although the record was not written")
 		}
 		l.full = false
-		r.Append(Group, []byte("d"))
+		r.append(Group, []byte("d"))
 		if err := wait(store.OK); err != nil {
 			t.Error(err)
 		}
@@ -136,7 +138,7 @@ func TestApplier(t *testing.T) {
 		}, func(f *Failure) { t.Error(f) })
 		arrive := func(changes ...string) {
 			for _, change := range changes {
-				r.Append(Topic, []byte(change))
+				r.append(Topic, []byte(change))
 				a.Add(l.records[len(l.records)-1].Body, l.records[len(l.records)-1].PhysicalOffset)
 			}
 			l.release(store.OK)
@@ -173,7 +175,7 @@ func TestApplier(t *testing.T) {
 		arrive("6")
 		cancel()
 		<-ended
-		r.Append(Topic, []byte("7")) // not committed
+		r.append(Topic, []byte("7")) // not committed
 		if err := a.Finish(); err != nil {
 			t.Error(err)
 		}

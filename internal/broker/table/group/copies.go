@@ -17,9 +17,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 )
 
-// MembersKind is the kind of the state records of Copies.
-const MembersKind = "members"
-
 const (
 	// recordPause is the least time between two rounds of state records.
 	recordPause = 50 * time.Millisecond

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/table/versioned"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/compact"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/diskshare"
@@ -25,8 +26,6 @@ import (
 )
 
 const (
-	// Kind identifies the state records with changes of the catalog.
-	Kind = "segments"
 	// Dir is the directory of the segments, in the root of a store or in a directory of its log.
 	Dir = store.SegmentsDir
 	// CatalogFile is the name of the catalog in the config directory.
@@ -124,7 +123,7 @@ func Open(d Deps) (*Segments, error) {
 func (s *Segments) Component(opened func() *store.Store) state.Component {
 	return state.Component{
 		Name:       "messages in segments",
-		Kind:       Kind,
+		Kind:       statelog.Segments.Name,
 		Apply:      s.applyRecord,
 		Page:       s.page,
 		Restore:    s.restore,
@@ -149,7 +148,6 @@ func (s *Segments) Component(opened func() *store.Store) state.Component {
 		Cut:           s.cut,
 		Lead:          s.lead,
 		Run:           s.fillHoles,
-		FreesSpace:    func(kind string) bool { return kind == Kind },
 		RemoveTopic:   s.removeTopic,
 		QueuesRemoved: s.queuesRemoved,
 	}

@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/store"
 )
@@ -150,9 +151,7 @@ func (s *Segments) removeTopic(name string) {
 	}
 	// The slaves see the deletion too. But the record of a range can follow it in the log, and a new slave does not know
 	// the lite topics that go with their parent.
-	if s.leads.Load() {
-		s.d.State.Record(Kind, removal.encode())
-	}
+	s.d.State.Term().Write(statelog.Segments, removal.encode())
 	s.changeLocked(removal)
 }
 
@@ -209,7 +208,10 @@ func (s *Segments) commit(c *change) error {
 func (s *Segments) commitPart(c *change) error {
 	s.committing.Lock()
 	defer s.committing.Unlock()
-	wait := func() error { return nil }
+	term := s.d.State.Term()
+	if err := term.Prepare(statelog.Segments); err != nil {
+		return fmt.Errorf("change the catalog of segments: %w", err)
+	}
 	s.changing.Lock()
 	for i, r := range c.Ranges {
 		if s.deleted[r.Topic] {
@@ -217,11 +219,9 @@ func (s *Segments) commitPart(c *change) error {
 		}
 	}
 	s.unsure = c
-	if s.d.State.Recording() {
-		wait = s.d.State.RecordAndWait(Kind, c.encode())
-	}
+	record := term.Write(statelog.Segments, c.encode())
 	s.changing.Unlock()
-	if err := wait(); err != nil {
+	if err := record.Wait(); err != nil {
 		return fmt.Errorf("change the catalog of segments: %w", err)
 	}
 	s.changing.Lock()

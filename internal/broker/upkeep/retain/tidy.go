@@ -14,9 +14,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/diskshare"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/hold"
-	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/events"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
@@ -222,7 +222,7 @@ func (s *Segments) recordUsage(disk vfs.Usage, backlogs []diskshare.Backlog) {
 	last := s.rounds.recorded
 	difference := distance(total.Firm, last.Firm) + distance(total.Optional, last.Optional) + distance(total.Spare, last.Spare)
 	inherited := last == diskshare.Backlog{} && len(s.recordedBacklogs()) > 0 // An earlier master has recorded it.
-	if (difference <= step && !inherited) || !s.d.Format.Allows(dataformat.Full) {
+	if (difference <= step && !inherited) || s.d.State.Term().Check(statelog.Segments) != nil {
 		return
 	}
 	if small != (diskshare.Backlog{}) {
@@ -232,7 +232,7 @@ func (s *Segments) recordUsage(disk vfs.Usage, backlogs []diskshare.Backlog) {
 	c := &change{Usage: u}
 	s.changing.Lock()
 	defer s.changing.Unlock()
-	s.d.State.Record(Kind, c.encode())
+	s.d.State.Term().Write(statelog.Segments, c.encode())
 	s.catalog.apply(c)
 	s.store.Load().Commit()
 }

@@ -115,5 +115,5 @@ func (t *Tier) Releases(end int64, age time.Duration) bool {
 			return false
 		}
 	}
-	return t.d.Log.Save(end) // the file can be so new that it has the only record of a POP lease
+	return t.d.Offsets.FlushUpTo(end) // the file can be so new that it has the only record of a POP lease
 }

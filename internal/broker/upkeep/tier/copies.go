@@ -218,6 +218,6 @@ func (c *Copies) ForgetMissing(ctx context.Context) error {
 	t.mu.Lock()
 	t.replaceLocked(&next)
 	t.mu.Unlock()
-	t.d.Log.Save(t.store.Load().LogEnd()) // otherwise the next start would apply the records of these objects again
+	t.d.Offsets.FlushUpTo(t.store.Load().LogEnd()) // otherwise the next start would apply the records of these objects again
 	return t.Flush()
 }

@@ -13,6 +13,8 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
+	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/lost"
 	"github.com/goddard-mq/goddard/internal/disk/archive"
@@ -24,9 +26,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Kind identifies the state records that replicate changes of the catalog to the slaves.
-const Kind = "tier"
-
 // Deps holds the dependencies of a Tier.
 type Deps struct {
 	Lost    *lost.Ledger // may be nil
@@ -37,7 +36,8 @@ type Deps struct {
 	Config  func() *Config
 	Archive *archive.Archive // is nil if no archive is configured
 	Topics  *topic.Table
-	Log     Log
+	Offsets *offset.Table // has the file that says which state records the tables contain
+	Term    *statelog.Term
 
 	// Site identifies this cluster if it is or was a mirror of another cluster; see owner.go. Mirrored returns the
 	// physical offset below which the log was copied from that other cluster. Both have their zero value in a cluster
@@ -48,18 +48,6 @@ type Deps struct {
 	Provenance *provenance.Keeper // decides which objects the broker may delete; see writer.go
 
 	AllowJournal func() error // is passed on to the catalog's file; see statefile.TableOptions
-}
-
-// Log replicates the changes of the catalog to the other brokers of the group, through the commit log.
-type Log interface {
-	// Allow returns an error as long as a broker of the group cannot read changes of the catalog. It may block.
-	Allow() error
-	// Record writes a change to the commit log if this broker is a master with slaves. Record does not block. The
-	// returned function blocks until the change is committed, and returns an error if that outcome is not certain.
-	Record(change []byte) (wait func() error)
-	// Save writes the files of all tables of the broker, and reports whether these files contain the changes of all
-	// state records below the physical offset end. It may block.
-	Save(end int64) bool
 }
 
 // Tier is the tiered storage of a broker, and implements store.Tier. The broker makes its calls in this order: Open,
@@ -185,7 +173,7 @@ func (t *Tier) RemoveTopic(name string) {
 		// The slaves also remove the topic when they see its deletion. But the record of an upload can follow that
 		// deletion in the log, so the catalog needs a deletion record of its own.
 		deletion := &change{Place: c.place, Topics: []topicChange{{Name: name, Deleted: true}}}
-		t.d.Log.Record(deletion.encode())
+		t.d.Term.Write(statelog.Tier, deletion.encode())
 		t.changeLocked(deletion)
 		t.uploads.garbage.Store(true)
 	}
@@ -216,11 +204,11 @@ func (t *Tier) commit(c *change, name string) error {
 		do()
 		return nil
 	}
-	var wait func() error
-	if err := unlessDeleted(func() { wait = t.d.Log.Record(c.encode()) }); err != nil {
+	var record statelog.Pending
+	if err := unlessDeleted(func() { record = t.d.Term.Write(statelog.Tier, c.encode()) }); err != nil {
 		return err
 	}
-	if err := wait(); err != nil {
+	if err := record.Wait(); err != nil {
 		return fmt.Errorf("change the catalog: %w", err)
 	}
 	return unlessDeleted(func() { t.changeLocked(c) })

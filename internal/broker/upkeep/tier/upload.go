@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -135,7 +136,7 @@ func (u *uploader) round(ctx context.Context) (more bool, err error) {
 
 // prepare checks that the archive can be used, and gives the group a place in it.
 func (u *uploader) prepare(ctx context.Context) error {
-	if err := u.d.Log.Allow(); err != nil {
+	if err := u.d.Term.Prepare(statelog.Tier); err != nil {
 		return err
 	}
 	known, open := u.catalog.Load().place, u.d.Archive.Check

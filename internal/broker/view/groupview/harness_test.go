@@ -40,7 +40,7 @@ func run(t *testing.T, test func(*testing.T, *View)) {
 		}
 		topics, groups, offsets := openTables(t)
 		members := newMembers()
-		pops, err := pop.Open(pop.Deps{FS: faultfs.NewDisk(), Root: "/", Offsets: offsets, Log: unusedLog{}})
+		pops, err := pop.Open(pop.Deps{FS: faultfs.NewDisk(), Root: "/", Offsets: offsets})
 		must(t, err)
 		divider := split.NewDivider(newLanes())
 		list := &readers.List{Topics: topics, Groups: groups, Clients: members, Offsets: offsets}
@@ -59,9 +59,6 @@ func run(t *testing.T, test func(*testing.T, *View)) {
 		})
 	})
 }
-
-// unusedLog is the pop.Log of a service from which nobody pops.
-type unusedLog struct{ pop.Log }
 
 // progress records that a group has committed and pulled the topic orders up to two offsets.
 func progress(v *View, group string, committed, pulled int64) {

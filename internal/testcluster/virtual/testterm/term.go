@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+// Package testterm provides the term of a master without a store, for the tests of packages that write state records.
+package testterm
+
+import (
+	"net/netip"
+	"testing"
+
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/disk/faultfs"
+	"github.com/goddard-mq/goddard/internal/store"
+)
+
+// Master is a Term that has begun, and records.
+type Master struct {
+	*statelog.Term
+	// StartErr is the result of each attempt to start the recording.
+	StartErr error
+}
+
+// New returns a Master that passes the change of each record to log. After an error of log the record is refused, and
+// otherwise it is committed at once. If format is nil, the directory has the newest format.
+func New(t testing.TB, format *dataformat.Gate, log func(k *statelog.Kind, change []byte) error) *Master {
+	if format == nil {
+		var err error
+		if format, err = dataformat.Open(dataformat.Options{FS: faultfs.NewDisk(), Root: "/"}); err == nil {
+			err = format.Raise(dataformat.Current)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	m := new(Master)
+	recorder := statelog.NewRecorder(logFunc(log), netip.AddrPort{})
+	recorder.Start()
+	m.Term = statelog.NewTerm(statelog.TermDeps{Recorder: recorder, Format: format, StartRecording: func() error { return m.StartErr }})
+	m.Begin()
+	return m
+}
+
+// logFunc implements statelog.Log.
+type logFunc func(k *statelog.Kind, change []byte) error
+
+func (f logFunc) Commit() {}
+
+func (f logFunc) AppendState(content []byte, _ netip.AddrPort, w store.Waiter) {
+	k := statelog.KindOf(content)
+	result := store.Appended{Status: store.OK, Err: f(k, content[len(statelog.Encode(k, nil)):])}
+	if result.Err != nil {
+		result.Status = store.ServiceNotAvailable
+	}
+	w.Appended(&result)
+	w.Flush()
+}
