@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
-	"github.com/goddard-mq/goddard/internal/disk/faultfs"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -25,7 +25,7 @@ type master struct {
 func newMaster(t *testing.T) *master {
 	m := new(master)
 	format, err := dataformat.Open(dataformat.Options{
-		FS: faultfs.NewDisk(), Root: "/", Members: func() ([]dataformat.Member, error) { return nil, nil },
+		FS: vfs.OS, Root: t.TempDir(), Members: func() ([]dataformat.Member, error) { return nil, nil },
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -5,12 +5,14 @@
 package testterm
 
 import (
+	"errors"
 	"net/netip"
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
 )
 
@@ -25,13 +27,7 @@ type Master struct {
 // otherwise it is committed at once. If format is nil, the directory has the newest format.
 func New(t testing.TB, format *dataformat.Gate, log func(k *statelog.Kind, change []byte) error) *Master {
 	if format == nil {
-		var err error
-		if format, err = dataformat.Open(dataformat.Options{FS: faultfs.NewDisk(), Root: "/"}); err == nil {
-			err = format.Raise(dataformat.Current)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		format = newestFormat(t)
 	}
 	m := new(Master)
 	recorder := statelog.NewRecorder(logFunc(log), netip.AddrPort{})
@@ -39,6 +35,18 @@ func New(t testing.TB, format *dataformat.Gate, log func(k *statelog.Kind, chang
 	m.Term = statelog.NewTerm(statelog.TermDeps{Recorder: recorder, Format: format, StartRecording: func() error { return m.StartErr }})
 	m.Begin()
 	return m
+}
+
+func newestFormat(t testing.TB) *dataformat.Gate {
+	disk := faultfs.NewDisk()
+	if err := errors.Join(vfs.CreateDir(disk, "/data"), dataformat.Mark(disk, "/data", dataformat.Current)); err != nil {
+		t.Fatal(err)
+	}
+	format, err := dataformat.Open(dataformat.Options{FS: disk, Root: "/data"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return format
 }
 
 // logFunc implements statelog.Log.
