@@ -71,13 +71,18 @@ func (s *subject) becomes(what, want string, get func() string) {
 	s.check(retry(func() error { return differs(what, want, get()) }))
 }
 
-// call sends a request that names the topic, its queue and the group. Like a client, it repeats a request for which the broker is not ready.
-func (s *subject) call(code int32, more fields, body ...byte) (resp *remoting.Command) {
-	s.t.Helper()
+// request returns a request that names the topic, its queue and the group.
+func (s *subject) request(code int32, more fields) *remoting.Command {
 	all := fields{"topic": s.name, "queueId": 0, "consumerGroup": s.name, "group": s.name, "groupName": s.name, "producerGroup": s.name}
 	maps.Copy(all, more)
+	return request(code, all)
+}
+
+// call sends such a request. Like a client, it repeats a request for which the broker is not ready.
+func (s *subject) call(code int32, more fields, body ...byte) (resp *remoting.Command) {
+	s.t.Helper()
 	s.check(retry(func() (err error) {
-		req := request(code, all)
+		req := s.request(code, more)
 		req.Body = body
 		if resp, err = s.admin.Call(s.t.Context(), s.master.Addr, req); err == nil && resp.Code == protocol.ServiceNotAvailable {
 			err = errors.New(resp.Remark)
@@ -104,10 +109,14 @@ func (s *subject) mentions(text string, code int32, more fields, body ...byte) s
 func (s *subject) createTopic() { s.setTopic(1, s.attributes) }
 
 func (s *subject) setTopic(queues int, attributes string) {
-	s.ask(protocol.UpdateAndCreateTopic, fields{
+	s.ask(protocol.UpdateAndCreateTopic, topicFields(s.name, queues, attributes))
+}
+
+func topicFields(name string, queues int, attributes string) fields {
+	return fields{
 		"defaultTopic": protocol.TopicDefault, "readQueueNums": queues, "writeQueueNums": queues, "perm": protocol.PermReadWrite,
-		"topicFilterType": protocol.SingleTag, "topicSysFlag": 0, "order": false, "attributes": attributes,
-	})
+		"topicFilterType": protocol.SingleTag, "topicSysFlag": 0, "order": false, "attributes": attributes, "topic": name,
+	}
 }
 
 func (s *subject) create() {
@@ -125,6 +134,10 @@ func (s *subject) createLane() {
 // send sends a message with properties of the form NAME=VALUE, and returns the header of the response.
 func (s *subject) send(body string, properties ...string) header.Fields {
 	s.t.Helper()
+	return s.ask(protocol.SendMessage, sendFields(properties...), []byte(body)...).Fields
+}
+
+func sendFields(properties ...string) fields {
 	var text []byte
 	f := fields{"defaultTopic": protocol.TopicDefault, "defaultTopicQueueNums": 1, "sysFlag": 0, "bornTimestamp": time.Now().UnixMilli(), "flag": 0}
 	for _, p := range properties {
@@ -134,7 +147,7 @@ func (s *subject) send(body string, properties ...string) header.Fields {
 		}
 	}
 	f["properties"] = string(text)
-	return s.ask(protocol.SendMessage, f, []byte(body)...).Fields
+	return f
 }
 
 func (s *subject) sendAll(bodies string) {
@@ -143,11 +156,15 @@ func (s *subject) sendAll(bodies string) {
 	}
 }
 
-func (s *subject) pull(offset any, more fields) *remoting.Command {
-	f := fields{
+func pullFields(offset any) fields {
+	return fields{
 		"queueOffset": offset, "maxMsgNums": 32, "sysFlag": protocol.PullSubscription, "commitOffset": 0, "suspendTimeoutMillis": 0,
 		"subscription": "*", "subVersion": 0, "expressionType": "TAG",
 	}
+}
+
+func (s *subject) pull(offset any, more fields) *remoting.Command {
+	f := pullFields(offset)
 	maps.Copy(f, more)
 	return s.call(protocol.PullMessage, f)
 }
