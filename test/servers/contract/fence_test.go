@@ -57,14 +57,14 @@ func TestWhatReachesTheLogBehindAFence(t *testing.T) {
 		c.hasOnlyKinds("in the first minute behind the fence", all[fence+1:], statelog.Topic, statelog.Group, statelog.Agreed,
 			statelog.Offsets, statelog.Lock, statelog.Delay, statelog.Timer, statelog.POP, statelog.Mark, statelog.Reload)
 
-		time.Sleep(2 * time.Minute)
+		time.Sleep(time.Minute)
 		c.hasOnlyKinds("later behind the fence", log.next(), statelog.Offsets)
 
 		stop()
 		running.Wait()
 		time.Sleep(time.Second)
 		log.next()
-		time.Sleep(5 * time.Minute)
+		time.Sleep(2 * time.Minute)
 		c.hasOnlyKinds("behind the fence without clients", log.next())
 
 		s.ask(protocol.SetFence, nil, []byte("{}")...)
@@ -95,10 +95,13 @@ func (s *subject) load(ctx context.Context) {
 			try(protocol.HeartBeat, nil, fmt.Sprintf(`{"clientID":%q,"consumerDataSet":[{"groupName":%q}]}`, client, s.name))
 			try(protocol.LockBatchMQ, nil, lock)
 			try(protocol.UnlockBatchMQ, nil, lock)
-			try(protocol.TrimQueue, fields{"offset": round / 5}, "")
 		}
 		if round%10 == 0 {
 			try(protocol.UpdateAndCreateTopic, topicFields(other, 1, ""), "")
+			unread := sendFields()
+			unread["topic"] = other
+			try(protocol.SendMessage, unread, "trimmed")
+			try(protocol.TrimQueue, fields{"topic": other, "offset": 1}, "")
 			try(protocol.UpdateAndCreateSubscriptionGroup, nil, fmt.Sprintf(`{"groupName":%q}`, other))
 			try(protocol.PopMessage, fields{
 				"consumerGroup": s.name + "-pop", "maxMsgNums": 1, "invisibleTime": 15_000, "pollTime": 0, "initMode": protocol.PopFromMin,

@@ -89,7 +89,9 @@ func (m *master) define(c *group.Config) error {
 	return m.Groups.Swap([]group.Replacement{{Old: m.Groups.Get(c.GroupName), New: c}})
 }
 
-func (m *master) becomeSlave() { m.starter.d.State = new(state.State) }
+func (m *master) becomeSlave() {
+	m.starter.d.State = state.New(state.Deps{Offsets: m.Offsets, Modes: new(group.Modes), Locks: new(group.Locks)})
+}
 
 // create creates a topic with two queues.
 func (m *master) create(name string) { m.starter.Created(m.PutTopic(name, 2, 2)) }
