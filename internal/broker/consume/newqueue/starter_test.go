@@ -90,7 +90,9 @@ func (m *master) define(c *group.Config) error {
 }
 
 func (m *master) becomeSlave() {
-	m.starter.d.State = state.New(state.Deps{Offsets: m.Offsets, Modes: new(group.Modes), Locks: new(group.Locks)})
+	m.starter.d.State = state.New(state.Deps{
+		Topics: m.Topics, Groups: m.Groups, Offsets: m.Offsets, Modes: new(group.Modes), Locks: new(group.Locks),
+	})
 }
 
 // create creates a topic with two queues.
