@@ -326,6 +326,8 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 		Lite:        b.lite,
 		Backlog:     backlog.Estimator{Store: b.store, Members: b.members, Filters: b.filters},
 		Locks:       b.locks,
+		InOrder:     b.inOrder,
+		Learnt:      b.learnt,
 		Divider:     b.canary.Divider(),
 		SkipRemoved: b.tier.Compactor.SkipRemoved,
 		Readers:     b.readers,

@@ -114,6 +114,7 @@ func (b *Broker) createLossGuard(_ context.Context, d *Deps) error {
 		OtherGroups:     b.view.OtherGroups,
 		UnreadOfExpired: b.broadcasts.UnreadOfExpired,
 		Undecided:       b.transactions.StoredBefore,
+		ReadInOrder:     b.view.HasOrderlyGroup,
 		AllowGrowth:     b.allowGrowth,
 		Writable:        func() bool { return protocol.CanWrite(b.cfg.Load().Identity.Perm) },
 		Peers: lossguard.Peers{

@@ -13,20 +13,14 @@ import (
 // Producers choose the queue of a key by the number of writable queues, and leave out groups without a master. So during a failover, most
 // keys would move to other queues, and overtake their earlier messages. For ordered topics, the route of such a moment has an orderTopicConf
 // with all queues: clients use that instead of their own list. Messages for the group fail until it has a master, and the others stay where
-// they are. While all groups have a master, the route is that of RocketMQ.
+// they are. The same holds for a group that is closed for writes, by the topic's permission or by WIPE_WRITE_PERM_OF_BROKER. Only a drained
+// group gives up its keys, which its master permits (package lossguard). While all groups take sends, the route is that of RocketMQ.
 
-// isOrdered reports whether the route of a topic keeps the queues of a group without a master. A topic with a deduplication window does not
-// need that: its producers keep to one group for each key (route.Homes).
-func isOrdered(c *protocol.TopicConfig) bool {
-	why := attr.DependsOnKeyPlaces(c, attr.KeyUse{})
-	return why != attr.KeysMayMove && why != attr.KeysDedup
-}
-
-// setOrderLocked stores how many writable queues a group has registered of a topic, if that is ordered. The group has queues of the topic.
+// setOrderLocked stores how many queues for writing a group has registered of a topic, if that is ordered. The group has queues of the topic.
 func (t *routeTable) setOrderLocked(g *brokerGroup, c *protocol.TopicConfig) {
 	name, queues := g.data.BrokerName, int32(0)
-	ordered := isOrdered(c)
-	if ordered && protocol.CanWrite(c.Perm) {
+	ordered := attr.RouteKeepsQueues(c)
+	if ordered && (protocol.CanWrite(c.Perm) || !g.drained) {
 		queues = max(c.WriteQueueNums, 0)
 	}
 	_, lost := t.lost[name].queues[c.TopicName]
@@ -93,7 +87,8 @@ func (t *routeTable) forgetLostLocked(group string) {
 	delete(t.lost, group)
 }
 
-// keepOrderLocked adds an orderTopicConf to the route of an ordered topic that lacks a master, unless it has a configured one.
+// keepOrderLocked adds an orderTopicConf to the route of an ordered topic that lacks a master or is closed at some of its groups, unless
+// it has a configured one.
 func (t *routeTable) keepOrderLocked(topic string, r *protocol.TopicRouteData, o routeOptions) {
 	if r.OrderTopicConf != "" {
 		return
@@ -109,25 +104,28 @@ func (t *routeTable) keepOrderLocked(topic string, r *protocol.TopicRouteData, o
 			queues[q.BrokerName], incomplete = q.WriteQueueNums, true
 		}
 	}
+	var open, closed bool
 	for _, q := range r.QueueDatas {
 		switch g := t.brokers[q.BrokerName]; {
 		case g.data.Master() == "" && g.ordered[topic] > 0: // the route may have lost the permission, for an acting master
 			queues[q.BrokerName], incomplete = g.ordered[topic], true
 		case g.data.Master() != "" && protocol.CanWrite(q.Perm) && q.WriteQueueNums > 0:
-			queues[q.BrokerName] = q.WriteQueueNums
+			queues[q.BrokerName], open = q.WriteQueueNums, true
+		case g.ordered[topic] > 0:
+			queues[q.BrokerName], closed = g.ordered[topic], true
 		}
 	}
 	total := 0
 	for _, n := range queues {
 		total += int(n)
 	}
-	if incomplete && total <= protocol.MaxQueues {
+	if (incomplete || (open && closed)) && total <= protocol.MaxQueues {
 		r.OrderTopicConf = protocol.FormatOrderConf(queues)
 	}
 }
 
 // needsDefinitionLocked reports whether the metadata decides how many queues a broker group has of a topic. It does not
-// if the group has registered the topic, or was not writable when it went down: a broker's own settings can close it.
+// if the group has registered the topic, or was drained when it went down: a broker's own settings can do that.
 func (t *routeTable) needsDefinitionLocked(topic, group string) bool {
 	if g := t.brokers[group]; g != nil && g.topics[topic] != nil {
 		return false

@@ -7,10 +7,11 @@ import (
 	"strconv"
 
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
+	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// definedQueues returns the writable queues that the cluster's metadata gives an ordered topic on some broker groups,
+// definedQueues returns the queues for writing that the cluster's metadata gives an ordered topic on some broker groups,
 // in the format of an orderTopicConf. It returns "" for other topics.
 //
 // A name server that starts during an outage has never seen a registration of the groups that are down. With the
@@ -30,7 +31,7 @@ func definedQueues(store *metadata.Store, topic string, groups []string) string 
 			continue
 		}
 		c, err := metadata.TopicConfig(topic, settings)
-		if err == nil && isOrdered(c) && protocol.CanWrite(c.Perm) && c.WriteQueueNums > 0 {
+		if err == nil && attr.RouteKeepsQueues(c) && c.WriteQueueNums > 0 {
 			queues[group] = c.WriteQueueNums
 		}
 	}

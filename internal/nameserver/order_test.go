@@ -15,12 +15,19 @@ func TestOrderedTopicsKeepTheirQueues(t *testing.T) {
 	t.Parallel()
 	table, version := newRouteTable(), int64(0)
 	table.keepLostGroups()
+	const closedTopics = -1 // stands for a writable broker whose topics are read-only
 	register := func(group string, id int64, perm int32, complete bool, topics ...string) func() {
 		return func() {
 			version++
-			body := bodyOf(append(topics, "own", "plain"), version)
+			body := bodyOf(append(topics, "own", "plain", protocol.TopicSelfTest), version)
 			for name, c := range body.Topics.TopicConfigTable {
 				c.WriteQueueNums, c.Perm, c.Order = 4, perm, name == "ordered"
+				if perm == closedTopics {
+					c.Perm = protocol.PermRead
+					if name == protocol.TopicSelfTest {
+						c.Perm = protocol.PermReadWrite
+					}
+				}
 				if name == "fifo" {
 					c.Attributes = map[string]string{"message.type": "FIFO"}
 				}
@@ -52,6 +59,12 @@ func TestOrderedTopicsKeepTheirQueues(t *testing.T) {
 		{"the controllers know the lost group", []func(){fail("a", 0), func() { table.forgetLostGroups(map[string]string{"a": ""}) }}, both},
 		{"they have removed it", []func(){func() { table.forgetLostGroups(nil) }}, ""},
 		{"a group returns without the topics", []func(){master("a"), fail("a", 0), register("a", 0, protocol.PermReadWrite, true)}, ""},
+		{"a group loses its permission", []func(){master("a"), func() { table.wipeWritePerm("a") }}, both},
+		{"the other one too", []func(){func() { table.wipeWritePerm("b") }}, ""},
+		{"both get it back", []func(){func() { table.addWritePerm("a") }, func() { table.addWritePerm("b") }}, ""},
+		{"the topics are closed at one group", []func(){register("a", 0, closedTopics, true, "ordered", "fifo")}, both},
+		{"that group stops", []func(){fail("a", 0)}, both},
+		{"a group is drained", []func(){register("a", 0, protocol.PermRead, true, "ordered", "fifo")}, ""},
 		{"a drained group stops", []func(){register("a", 0, protocol.PermRead, true, "ordered", "fifo"), fail("a", 0)}, ""},
 		{"an abandoned deletion arrives while a group is lost", []func(){master("a"), fail("a", 0), func() {
 			table.deleteTopic("ordered", "", true)

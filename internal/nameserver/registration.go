@@ -278,6 +278,9 @@ func (t *routeTable) setTopicsLocked(g *brokerGroup, r *registration, first, com
 	}
 	live := t.live[brokerKey{r.cluster, r.addr}]
 	changed = first || live == nil || !live.version.Equal(topics.DataVersion)
+	if c := topics.TopicConfigTable[protocol.TopicSelfTest]; c != nil { // Only brokerPermission limits this topic.
+		g.drained = !protocol.CanWrite(c.Perm)
+	}
 	var mask int32 = -1
 	if r.id != protocol.MasterID && g.data.EnableActingMaster {
 		mask = ^protocol.PermWrite

@@ -96,11 +96,13 @@ type brokerGroup struct {
 	// topics holds the topics that have queues in this group, by name.
 	topics map[string]*topic
 	// ordered maps the name of each ordered topic to the number of its write queues in this broker group. The name
-	// server uses it to keep these queues in the topic's route while the group has no master (see order.go).
+	// server uses it to keep these queues in the topic's route while the group has no master or is closed (see order.go).
 	//
 	// A producer typically chooses a queue by the hash of the sharding key, modulo the number of queues in the route.
 	// If that number dropped, keys would move to other queues, and their messages could get out of order.
 	ordered map[string]int32
+	// drained is true if the setting brokerPermission closes the group for sends.
+	drained bool
 	// since is the time of the first registration under this broker name.
 	since time.Time
 	// touched is the time of the last registration under this broker name.

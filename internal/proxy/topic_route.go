@@ -30,6 +30,7 @@ type brokerGroup struct {
 	name        string
 	read, write int32   // numbers of queues that may be read and written
 	master      *remote // nil: there is none now
+	closed      bool    // its queues for writing only keep their keys
 }
 
 func newTopicRoute(data *protocol.TopicRouteData, remoteAt func(name, addr string) *remote) *topicRoute {
@@ -49,14 +50,15 @@ func newTopicRoute(data *protocol.TopicRouteData, remoteAt func(name, addr strin
 		}
 		r.groups = append(r.groups, g)
 	}
-	// The keys of an ordered topic also stay with a group that has no broker now.
+	// The keys of an ordered topic also stay with a group that has no broker now, or is closed.
 	ordered := protocol.TopicRouteData{QueueDatas: protocol.ParseOrderConf(data.OrderTopicConf)}
 	ordered.LimitQueues()
 	for _, q := range ordered.QueueDatas {
 		if g := r.group(q.BrokerName); g == nil {
 			r.groups = append(r.groups, brokerGroup{name: q.BrokerName, write: max(q.WriteQueueNums, 0)})
-		} else if g.master == nil {
+		} else if g.master == nil || g.write == 0 {
 			g.write = max(q.WriteQueueNums, 0)
+			g.closed = g.master != nil
 		}
 	}
 	slices.SortFunc(r.groups, func(a, b brokerGroup) int { return cmp.Compare(a.name, b.name) })
@@ -103,9 +105,10 @@ func everyGroup(*brokerGroup) bool { return true }
 // next returns the indexes of so many queues in turn.
 func (r *topicRoute) next(queues int32) int32 { return int32(r.turn.Add(1) % uint32(queues)) }
 
-// nextQueue returns the writable queues in turn. If possible, it leaves out groups without a master, and the groups in failed.
+// nextQueue returns the writable queues in turn. If possible, it leaves out groups that are closed or lack a master, and those in failed.
 func (r *topicRoute) nextQueue(failed []string) (broker string, id int32, ok bool) {
-	if broker, id, ok = r.queueAt(func(g *brokerGroup) bool { return g.master != nil && !slices.Contains(failed, g.name) }, r.next); ok {
+	takesSends := func(g *brokerGroup) bool { return g.master != nil && !g.closed && !slices.Contains(failed, g.name) }
+	if broker, id, ok = r.queueAt(takesSends, r.next); ok {
 		return broker, id, true
 	}
 	return r.queueAt(everyGroup, r.next)

@@ -16,6 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -30,7 +31,8 @@ func CheckQueueCount(queues int32) error {
 
 // PlanExpand returns the brokers of the target at which a topic gets more queues, up to the given number. Brokers without the topic
 // get it. With 0, the number is the highest that the topic has at any broker. A topic with a deduplication window gets to further
-// brokers only with 0, or if the target names one. An ordered topic is treated alike, and leaves its only broker only for a named one.
+// brokers only with 0, or if the target names one. An ordered topic, or one that a group reads in order, is treated alike, and
+// leaves its only broker only for a named one.
 func PlanExpand(ctx context.Context, a *admin.Conn, t admin.Target, topic string, queues int32) ([]topicadmin.QueueChange, safety.Warnings, error) {
 	if err := CheckQueueCount(queues); err != nil {
 		return nil, nil, err
@@ -58,10 +60,11 @@ func PlanExpand(ctx context.Context, a *admin.Conn, t admin.Target, topic string
 	for _, c := range configs {
 		template, highest = c, max(highest, c.WriteQueueNums)
 	}
-	ordered := template != nil && topicadmin.IsOrdered(template)
+	why := orderOf(ctx, a, t, template)
+	ordered := why != attr.KeysMayMove
 	if ordered && len(configs) == 1 && len(masters) > 1 && len(unfinished) == 0 && queues == 0 {
-		return nil, nil, admin.Invalid("topic %s is ordered, and stays on one broker group so that it can grow: "+
-			"give it a multiple of its %d queues with --queues, or name a further group with --broker", topic, highest)
+		return nil, nil, admin.Invalid("topic %s is %s, and stays on one broker group so that it can grow: "+
+			"give it a multiple of its %d queues with --queues, or name a further group with --broker", topic, why, highest)
 	}
 	stays := ordered || (template != nil && protocol.DedupOf(template.Attributes).On())
 	if stays && queues != 0 && t.Broker == "" {
@@ -94,6 +97,22 @@ func PlanExpand(ctx context.Context, a *admin.Conn, t admin.Target, topic string
 	}
 	warnings := safety.QueueChanges(ctx, a, t, topic, changes)
 	return changes, warnings, warnings.Incomplete()
+}
+
+// orderOf returns attr.KeysOrdered or attr.KeysReadInOrder for a topic that should get queues only by a growth, and otherwise
+// attr.KeysMayMove. cfg may be nil.
+func orderOf(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.TopicConfig) attr.KeyDependence {
+	if cfg == nil {
+		return attr.KeysMayMove
+	}
+	if topicadmin.IsOrdered(cfg) {
+		return attr.KeysOrdered
+	}
+	why, _ := topicadmin.KeyDependence(ctx, a, admin.Target{Cluster: t.Cluster}, cfg, nil) // safety.QueueChanges reports a failure.
+	if why == attr.KeysReadInOrder {
+		return why
+	}
+	return attr.KeysMayMove
 }
 
 // Expand adds queues to a topic so that no consumer group misses a message in them: the queues can first only be read, then every

@@ -14,6 +14,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -59,7 +60,8 @@ func (c *Checker) TopicWithoutCosts(ctx context.Context, topic string, before, c
 	maps.Copy(after, changed)
 	warnings := slices.Concat(unreadable(changed), c.removedQueues(ctx, topic, before, changed),
 		c.history(ctx, topic, before, changed), c.retention(before, changed),
-		duplicates(topic, before, after), c.reordered(ctx, before, after), c.tier(before, changed), c.lite(before, changed), compacted(topic, before, after))
+		duplicates(topic, before, after), c.reordered(ctx, before, after), c.tier(before, changed), c.lite(before, changed),
+		compacted(topic, before, after), closedKeys(topic, before, after))
 	return append(warnings, c.uncheckedSettings(changed)...)
 }
 
@@ -116,20 +118,21 @@ func QueueChanges(ctx context.Context, a *admin.Conn, t admin.Target, topic stri
 // PartialDeletion returns the warnings about the keys of a topic that is deleted at the masters of a target.
 func PartialDeletion(ctx context.Context, a *admin.Conn, t admin.Target, topic string, masters []admin.Broker) Warnings {
 	before, _ := topicadmin.TopicConfigs(ctx, a, admin.Target{Cluster: t.Cluster}, topic) // The deletion reports what is wrong.
-	route, err := a.TopicRoute(ctx, topic)
+	data, err := a.TopicRoute(ctx, topic)
 	if err != nil || len(before) <= len(masters) {
 		return nil
 	}
+	writable := route.New(topic, data).Write
 	after := Configs{}
-	for _, q := range route.QueueDatas {
-		if cfg := before[q.BrokerName]; cfg != nil {
-			cfg.Perm = q.Perm // A drained broker group has no keys to lose.
-			after[q.BrokerName] = cfg.Clone()
+	for broker, cfg := range before {
+		if !slices.ContainsFunc(writable, func(q protocol.MessageQueue) bool { return q.BrokerName == broker }) {
+			cfg.WriteQueueNums = 0 // A drained broker group has no keys to lose.
 		}
+		after[broker] = cfg.Clone()
 	}
 	for _, b := range masters {
 		if cfg := after[b.Name]; cfg != nil {
-			cfg.Perm = 0
+			cfg.WriteQueueNums = 0
 		}
 	}
 	return NewChecker(ctx, a, t).reordered(ctx, before, after)
@@ -226,7 +229,7 @@ func unreadInRemoved(
 }
 
 func (c *Checker) reordered(ctx context.Context, before, after Configs) Warnings {
-	if maps.Equal(writableQueues(before), writableQueues(after)) {
+	if maps.Equal(keyQueues(before), keyQueues(after)) {
 		return nil
 	}
 	var failed Warnings
@@ -240,32 +243,35 @@ func (c *Checker) reordered(ctx context.Context, before, after Configs) Warnings
 			err = orderErr
 		}
 		failed = unchecked(err)
+		if why == attr.KeysMayMove || why == attr.KeysDedup { // The function duplicates names that effect.
+			continue
+		}
+		if verdict := c.judgeOrder(ctx, before, after); verdict.Refusal != nil {
+			return Warnings{{Reordered, Say("the change could put messages out of order: %s", verdict.Refusal)}}
+		} else if len(verdict.Grows) > 0 {
+			return Warnings{{Growth, Say(
+				"topic %s keeps its order for orderly groups: the new queues take messages after producers have learned of them",
+				cfg.TopicName)}}
+		}
 		var text Text
 		switch why {
 		case attr.KeysOrdered:
-			if verdict := c.judgeOrder(ctx, before, after); verdict.Refusal != nil {
-				return Warnings{{Reordered, Say("the change could put messages out of order: %s", verdict.Refusal)}}
-			} else if len(verdict.Grows) > 0 {
-				return Warnings{{Growth, Say(
-					"topic %s keeps its order for orderly groups: the new queues take messages after producers have learned of them",
-					cfg.TopicName)}}
-			}
 			text = Say("topic %s is ordered, and with other queues for writing, its keys go to other queues", cfg.TopicName)
 		case attr.KeysReadInOrder:
 			text = Say("topic %s is read by an orderly group, and with other queues for writing, its keys go to other queues", cfg.TopicName)
-		default: // the functions compacted and duplicates name the other effects
-			continue
+		default: // The function compacted names the effect.
+			return failed
 		}
 		return Warnings{{Order, text.and(Say(". New messages can overtake those with the same key that are not consumed yet"))}}
 	}
 	return failed
 }
 
-// judgeOrder asks a master what new settings do to the keys of an ordered topic. Without an answer, the verdict is empty.
+// judgeOrder asks a master what new settings do to the keys of a topic. Without an answer, the verdict is empty.
 // The brokers check the change again when they get it, except for protocol.ProposedTopic.Switched.
 func (c *Checker) judgeOrder(ctx context.Context, before, after Configs) protocol.OrderVerdict {
 	change := &protocol.ProposedChange{Order: true}
-	was, will := writableQueues(before), writableQueues(after)
+	was, will := keyQueues(before), keyQueues(after)
 	for broker, cfg := range after {
 		t := protocol.ProposeTopic(cfg, true, broker)
 		t.Switched = len(was) > 0 && len(will) > 0 && (was[broker] > 0) != (will[broker] > 0)
@@ -284,13 +290,30 @@ func (c *Checker) judgeOrder(ctx context.Context, before, after Configs) protoco
 	return protocol.OrderVerdict{}
 }
 
-// writableQueues returns the number of queues to which producers write, for the broker groups that have some.
-func writableQueues(configs map[string]*protocol.TopicConfig) map[string]int32 {
+// keyQueues returns the number of queues among which producers divide the keys, for the broker groups that have some.
+func keyQueues(configs Configs) map[string]int32 {
 	queues := map[string]int32{}
 	for group, cfg := range configs {
-		if protocol.CanWrite(cfg.Perm) && cfg.WriteQueueNums > 0 {
+		if cfg.WriteQueueNums > 0 && (protocol.CanWrite(cfg.Perm) || attr.RouteKeepsQueues(cfg)) {
 			queues[group] = cfg.WriteQueueNums
 		}
 	}
 	return queues
+}
+
+// closedKeys returns a warning if a change closes some of the broker groups of a topic, and they keep their keys.
+func closedKeys(topic string, before, after Configs) Warnings {
+	var closed []string
+	open := false
+	for _, broker := range admin.SortedKeys(keyQueues(after)) {
+		if protocol.CanWrite(after[broker].Perm) {
+			open = true
+		} else if old := before[broker]; old != nil && protocol.CanWrite(old.Perm) {
+			closed = append(closed, broker)
+		}
+	}
+	if !open || len(closed) == 0 {
+		return nil
+	}
+	return Warnings{{Sends, Say("topic %s keeps its queues at %s in the route, so sends for their keys fail", topic, admin.FirstOf(closed))}}
 }

@@ -19,7 +19,7 @@ const (
 	Unreadable   Kind = "unreadable"   // producers write to queues that nobody can read
 	Unread       Kind = "unread"       // messages are removed that a group has not consumed
 	Retention    Kind = "retention"    // messages are stored for a shorter time
-	Sends        Kind = "sends"        // brokers refuse sends earlier
+	Sends        Kind = "sends"        // brokers refuse sends earlier, or for some keys
 	Queues       Kind = "queues"       // says what becomes of the unread messages in removed queues
 	InUse        Kind = "in-use"       // a group has members or unread messages
 	Order        Kind = "order"        // keys go to other queues

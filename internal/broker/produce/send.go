@@ -12,6 +12,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -186,6 +187,9 @@ func (h *Sender) check(s *sending) (*topic.Config, error) {
 	t := h.d.Topics.GetBytes(req.Topic)
 	if !protocol.CanWrite(identity.Perm) && t != nil && t.Order {
 		return nil, sendForbidden(identity)
+	}
+	if t != nil && !protocol.CanWrite(t.Perm) && attr.RouteKeepsQueues(&t.TopicConfig) { // The route does not keep producers away.
+		return nil, protocol.Errorf(protocol.NoPermission, "topic %s is closed for sends at this broker group", t.TopicName)
 	}
 	name := ""
 	if t != nil {

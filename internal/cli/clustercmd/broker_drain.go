@@ -34,7 +34,8 @@ func NewBrokerDrain() *cobra.Command {
 			"The broker keeps this state after a restart (brokerPermission=4). --undo ends it. After Ctrl-C, the\n" +
 			"broker stays read-only. Run the command again to continue waiting. Dead letters are not counted: see\n" +
 			"'goddard dlq list'.\n\n" +
-			"The command is refused while an ordered topic of the broker is in use, unless --force is given.\n\n" +
+			"The command is refused while an ordered topic of the broker is in use, unless --force is given.\n" +
+			"The same holds for a topic that a group reads in order, and for a compacted topic with values.\n\n" +
 			"With --undo, " + command.OptionalBroker,
 		Example: "  goddard broker drain broker-b\n  goddard broker drain broker-b --undo",
 		RunE: func(cmd *cobra.Command, args []string) error {

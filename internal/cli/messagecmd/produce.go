@@ -86,12 +86,12 @@ func NewProduce() *cobra.Command {
 	flags.StringVarP(&f.file, "file", "f", "", "read messages from this file, one per line; - is standard input")
 	flags.BoolVar(&f.whole, "whole", false, "send the whole file or standard input as one message, byte for byte")
 	flags.StringVarP(&f.tag, "tag", "t", "", "tag, for filters of consumers")
-	flags.StringSliceVarP(&f.keys, "keys", "k", nil, "keys for searching, separated by commas")
+	flags.StringSliceVarP(&f.keys, "keys", "k", nil, "keys for searching, separated by commas; in a compacted topic, they choose the queue")
 	flags.StringArrayVarP(&f.properties, "property", "p", nil, "property as NAME=VALUE; can be repeated")
 	flags.StringVar(&f.shardingKey, "sharding-key", "", "messages with the same sharding key go to the same queue")
 	flags.StringVar(&f.keySeparator, "key-separator", "", "the text before the first occurrence of this separator is the key of the message, the rest is its body")
 	flags.BoolVar(&f.tombstone, "tombstone", false, "each MESSAGE or line is a key to delete from a compacted topic, in each queue that has it, unless a flag chooses the queue")
-	flags.BoolVar(&f.shardByKey, "shard-by-key", false, "use the keys of each message as its sharding key, as compacted topics need")
+	flags.BoolVar(&f.shardByKey, "shard-by-key", false, "use the keys of each message as its sharding key; a compacted topic gets that by default")
 	flags.StringVar(&f.queue, "queue", "", "queue to send to: "+command.QueueSyntax+" (default: all queues in turn)")
 	flags.IntVar(&f.count, "count", 1, "how often to send all messages")
 	flags.IntVar(&f.delayLevel, "delay-level", 0, "deliver later: 1 to 18 for 1s 5s 10s 30s 1m..10m 20m 30m 1h 2h (changed by the broker setting messageDelayLevel)")
@@ -158,8 +158,8 @@ func (f *produceFlags) run(cmd *cobra.Command, topic string, args []string) erro
 	return f.send(cmd, p, template, queue, bodies)
 }
 
-// checkCompaction refuses tombstones for a topic that is not compacted, and warns if the values of a key would go to different queues.
-// It sets places.
+// checkCompaction refuses tombstones for a topic that is not compacted, and lets the keys choose the queues of one that is,
+// unless a flag does. It sets places.
 func (f *produceFlags) checkCompaction(cmd *cobra.Command, a *admin.Conn, topic string) error {
 	ctx, cancel := context.WithTimeout(cmd.Context(), f.timeout)
 	defer cancel()
@@ -167,11 +167,8 @@ func (f *produceFlags) checkCompaction(cmd *cobra.Command, a *admin.Conn, topic 
 	case places == nil && f.tombstone:
 		return fmt.Errorf("--tombstone: %w", cmp.Or(err, fmt.Errorf("topic %s is not compacted", topic)))
 	case places == nil, f.queue != "", f.shardingKey != "": // after an error, the send reports what is wrong
-	case f.tombstone, f.shardByKey:
+	default:
 		f.places, f.shardByKey = places, true
-	case len(places.Writable()) > 1 && !f.quiet:
-		cmd.PrintErrf("goddard: topic %s is compacted, and a value replaces only those in its queue: add --shard-by-key\n", topic)
-		f.keysNoted = true
 	}
 	return nil
 }

@@ -75,7 +75,8 @@ func newTopicExpand() *cobra.Command {
 			"group misses a message.\n\n" +
 			"An ordered topic on one broker group keeps its order for orderly groups if --queues is a multiple\n" +
 			"of its queues. The new queues take messages after --settle. The command waits only for an earlier\n" +
-			"growth. Other changes of an ordered topic need your consent, unless it is idle and consumed.\n\n" +
+			"growth. Other changes of an ordered topic need your consent, unless it is idle and consumed. A topic\n" +
+			"that a group reads in order counts as ordered. A compacted topic with values always needs consent.\n\n" +
 			"An ordered topic, and one with a deduplication window, stays on its broker groups if --queues is\n" +
 			"given without --broker.",
 		Example: "  goddard topic expand orders --queues 16\n" +

@@ -17,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/numbering"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/kafka/backend"
+	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -71,6 +72,13 @@ func planPartitions(ctx context.Context, call *backend.Call, topic string, parti
 func addPartitions(ctx context.Context, a *admin.Conn, topic string, planned []topicadmin.QueueChange, partitions int) error {
 	if _, err := numbering.Ensure(ctx, a, topic); err != nil {
 		return err
+	}
+	// In Kafka, new partitions always move keys, and the request has no way to confirm that. Only declared order forbids it.
+	ordered := func(c topicadmin.QueueChange) bool {
+		return attr.DependsOnKeyPlaces(c.Config, attr.KeyUse{}) == attr.KeysOrdered
+	}
+	if !slices.ContainsFunc(planned, ordered) {
+		ctx = admin.Consenting(ctx, protocol.ConsentDisorder)
 	}
 	if _, err := clusteradmin.Expand(ctx, a, topic, planned); err != nil {
 		return err

@@ -45,3 +45,10 @@ func DependsOnKeyPlaces(c *protocol.TopicConfig, use KeyUse) KeyDependence {
 	}
 	return KeysMayMove
 }
+
+// RouteKeepsQueues reports whether producers keep the queues that a topic has at a broker group while that lacks a master, or
+// is closed for the topic. A topic with a deduplication window does not need that: its producers keep to one group for each key.
+func RouteKeepsQueues(c *protocol.TopicConfig) bool {
+	why := DependsOnKeyPlaces(c, KeyUse{})
+	return why == KeysOrdered || why == KeysCompacted
+}

@@ -184,6 +184,8 @@ func TestChangesOfATopic(t *testing.T) {
 			{"an ordered topic gets queues", at(ordered(with())), at(ordered(topic(6, 6))), "order", "is ordered"},
 			{"an ordered topic gets queues for reading", at(ordered(with())), at(ordered(topic(8, 4))), "", ""},
 			{"a group of an ordered topic takes no sends", at(ordered(with()), with()), at(with(), readOnly(with())), "order", ""},
+			{"it stays ordered, and keeps its keys", at(ordered(with()), ordered(with())), at(ordered(with()), readOnly(ordered(with()))), "sends", "at broker-b"},
+			{"it takes sends again", at(ordered(with()), readOnly(ordered(with()))), at(ordered(with()), ordered(with())), "", ""},
 			{"a group without queues for writing joins", at(ordered(with())), at(with(), topic(4, 0)), "", ""},
 			{"a compacted topic loses an empty queue", at(with(compacted)), at(topic(3, 3, compacted)), "last-values", ""},
 			{"a compacted topic gets queues", at(with(compacted)), at(topic(8, 8, compacted)), "order", "is compacted"},

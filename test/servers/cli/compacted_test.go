@@ -8,6 +8,7 @@ package cli_test
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -24,12 +25,16 @@ func TestCommandsWithCompactedTopic(t *testing.T) {
 	g := startGuarded(t, args...)
 	file, url := filepath.Join(dir, "prices.jsonl"), "file://"+filepath.Join(dir, "backups")
 	g.do("topic create --queues 2 -a cleanup.policy=COMPACTION prices copy")
-	g.do("produce prices --shard-by-key --key-separator = a=1 a=2 b=1 c=1")
+	g.do("produce prices --key-separator = a=1 a=2 b=1 c=1")
 	g.do("produce prices --tombstone c")
 	g.do("topic export prices --file " + file)
 	g.expect(g.admin, "topic import copy "+file, true, "imported 5 messages")
 	g.expect(g.admin, "topic export copy --latest", true, "exported 2 messages")
-	g.expect(g.admin, "produce copy --keys a 3", true, "add --shard-by-key")
+	g.do("produce copy --keys tea first second third")
+	if got := g.keyQueues("copy", `"tea"`); len(got) != 3 || len(slices.Compact(got)) != 1 {
+		t.Errorf("the values of a key are in the queues %v", got)
+	}
+	g.do("produce copy --tombstone tea")
 	g.do("produce copy --keys a --queue " + sweptBroker + ":0 4")
 	g.do("produce copy --keys a --queue " + sweptBroker + ":1 newest")
 	g.expect(g.admin, "topic export copy --latest", true, "exported 2 messages")
@@ -46,7 +51,8 @@ func TestCommandsWithCompactedTopic(t *testing.T) {
 	})
 	g.expect(g.admin, "topic shrink prices --queues 1", false, "never run empty")
 	g.expect(g.admin, "topic update prices --queues 1", false, "nobody could read the values")
-	g.expect(g.admin, "topic expand prices --queues 3 --dry-run", true, "keeps its old value")
+	g.expect(g.admin, "topic expand prices --queues 3 --dry-run", false, "would never be replaced")
+	g.expect(g.admin, "topic expand prices --queues 3 --dry-run --force", true, "keeps its old value")
 	g.do("backup create " + url)
 	g.expect(g.admin, "broker drain "+sweptBroker, false, "messages of compacted topics")
 

@@ -7,14 +7,21 @@ package cli_test
 
 import (
 	"context"
+	"errors"
+	"log/slog"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/cli"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 	"github.com/goddard-mq/goddard/internal/testcluster/testenv"
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // growthStep is a command, with the time that passes before it.
@@ -87,14 +94,17 @@ func TestChangesThatMoveKeysAreRefused(t *testing.T) {
 			{0, "topic expand prices -q 4", exitFailed, "it is compacted"},
 			{0, "produce wide created --queue broker-b:0", exitOK, ""},
 			{0, "topic expand wide -q 4 -b broker-a", exitFailed, "several broker groups"},
-			{0, "topic update wide --perm r -b broker-b", exitFailed, reorders},
 			{0, "topic delete wide -b broker-a", exitFailed, reorders},
 			{0, "topic update wide --perm r", exitOK, ""},
 			{0, "topic update wide --perm rw", exitOK, ""},
-			{0, "topic update wide --perm r -b broker-b --force", exitOK, ""},
-			{0, "topic update wide --perm rw -b broker-b", exitFailed, reorders},
-			{11 * time.Second, "topic update wide --perm rw -b broker-b", exitOK, "can overtake"},
-			{0, "topic delete wide -b broker-a", exitOK, "deleted at broker-a"},
+			{0, "topic update wide --perm r -b broker-b", exitOK, "sends for their keys fail"},
+			{0, "mqadmin topicRoute -t wide", exitOK, "broker-a:2;broker-b:2"},
+			{0, "produce wide refused --queue broker-b:0", exitFailed, "closed for sends at"},
+			{0, "produce wide without a sharding key", exitOK, ""},
+			{0, "topic delete wide -b broker-b", exitFailed, reorders},
+			{0, "topic update wide --perm rw -b broker-b", exitOK, ""},
+			{11 * time.Second, "topic update wide -q 3 -b broker-b", exitOK, "can overtake"},
+			{0, "topic delete wide -b broker-a --yes", exitOK, "deleted at broker-a"},
 			{0, "produce orders created paid --queue broker-a:1", exitOK, ""},
 			{0, "consume orders --group tracking --from beginning --max 1", exitOK, ""},
 			{time.Minute, "topic expand orders -q 3", exitFailed, "its 2 queues can only be multiplied, for example to 4"},
@@ -113,6 +123,108 @@ func TestChangesThatMoveKeysAreRefused(t *testing.T) {
 			{0, "topic expand orders -q 5 --force", exitOK, "expanded at broker-a"},
 		})
 	})
+}
+
+func TestCompactedTopicKeepsItsQueues(t *testing.T) {
+	const refusal = "topic orders is compacted, its keys would"
+	virtual.Test(t, func(t *testing.T) {
+		runGrowthSteps(t, []growthStep{
+			{0, "topic create orders -q 1 -a cleanup.policy=COMPACTION", exitOK, ""},
+			{0, "topic expand orders -q 2", exitOK, "expanded"},
+			{0, "produce orders 1 --keys a --queue broker-b:0", exitOK, ""},
+			{time.Minute, "topic expand orders -q 4", exitFailed, refusal},
+			{0, "mqadmin updateTopic -b broker-a -t orders -r 4 -w 4", exitFailed, refusal},
+			{0, "broker drain broker-a", exitFailed, refusal},
+			{0, "topic expand orders -q 4 --force", exitOK, "expanded"},
+			{0, "broker drain broker-a --force --settle 0s", exitOK, "can be stopped"},
+		})
+	})
+}
+
+// Only the locks of a consumer show that the topics need order.
+func TestTopicThatIsReadInOrderIsGuarded(t *testing.T) {
+	const refusal = "is read by an orderly group, its keys would"
+	virtual.Test(t, func(t *testing.T) {
+		c := testcluster.Start(t, testcluster.Config{Brokers: 2})
+		want := func(line string, code int, text string) {
+			t.Helper()
+			wantInVirtualTime(t, c, "", line, code, text)
+		}
+		for _, topic := range []string{"orders", "deleted", "unlocked"} {
+			want("topic create -q 2 -b broker-a "+topic, exitOK, "")
+			want("produce "+topic+" created", exitOK, "")
+			readInOrder(t, c, topic)
+			want("produce "+topic+" paid shipped", exitOK, "")
+		}
+		time.Sleep(5 * time.Minute) // The locks expire.
+		want("topic expand orders -q 3", exitFailed, refusal)
+		want("topic shrink orders -q 1", exitFailed, refusal)
+		want("topic expand orders", exitFailed, "stays on one broker group")
+		want("broker drain broker-a", exitFailed, "is read by an orderly group")
+		create := topicadmin.TopicRequest(&protocol.TopicConfig{TopicName: "orders", ReadQueueNums: 2, WriteQueueNums: 2, Perm: 6})
+		a, err := admin.New(admin.Config{NameServers: strings.Split(c.NameServerText(), ";"), Dial: testport.Dialer(t)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = a.Close() }()
+		if _, err := a.Ask(t.Context(), c.Brokers[1].Addr, create); !errors.Is(err, protocol.ErrWouldReorder) {
+			t.Errorf("a creation at a broker that does not know the group: %v", err)
+		}
+		want("topic expand orders -q 4", exitOK, "keeps its order")
+		want("topic describe orders", exitOK, "is growing from 2 to 4 queues")
+
+		want("topic expand deleted -q 3", exitFailed, refusal)
+		want("group delete of-deleted --yes", exitOK, "")
+		want("produce deleted returned", exitOK, "")
+		want("topic expand deleted -q 3", exitOK, "expanded at broker-a")
+
+		want("topic expand unlocked -q 3", exitFailed, refusal)
+		for range 8 {
+			want("produce unlocked more", exitOK, "")
+			want("consume unlocked --group of-unlocked --max 1", exitOK, "")
+			time.Sleep(10 * time.Second)
+		}
+		want("topic expand unlocked -q 3", exitOK, "expanded at broker-a")
+	})
+}
+
+func TestAbandonedGroupGuardsNoTopic(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		c := testcluster.Start(t, testcluster.Config{})
+		wantInVirtualTime(t, c, "", "topic create orders -q 2", exitOK, "")
+		wantInVirtualTime(t, c, "", "produce orders created", exitOK, "")
+		readInOrder(t, c, "orders")
+		wantInVirtualTime(t, c, "", "produce orders paid", exitOK, "")
+		wantInVirtualTime(t, c, "", "topic update orders --retention 1h --force", exitOK, "")
+		wantInVirtualTime(t, c, "", "topic expand orders -q 3", exitFailed, "is read by an orderly group")
+		time.Sleep(75 * time.Minute)
+		wantInVirtualTime(t, c, "", "produce orders shipped", exitOK, "")
+		wantInVirtualTime(t, c, "", "topic expand orders -q 3", exitOK, "expanded")
+	})
+}
+
+// readInOrder consumes one message of a topic in the group of-TOPIC, whose member locks its queues.
+func readInOrder(t *testing.T, c *testcluster.Cluster, topic string) {
+	t.Helper()
+	handled := make(chan struct{}, 1)
+	consumer, err := client.NewConsumer("of-"+topic,
+		client.NameServers(strings.Split(c.NameServerText(), ";")...), client.Dialer(testport.Dialer(t)),
+		client.Logger(slog.New(slog.DiscardHandler)), client.Orderly(0), client.StartAt(client.Beginning()),
+		client.Subscribe(topic, client.Tags("*"), func(context.Context, *client.Received) error {
+			handled <- struct{}{}
+			return nil
+		}))
+	if err == nil {
+		err = consumer.Start(t.Context())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	<-handled
+	time.Sleep(time.Second)
+	if err := consumer.Close(); err != nil {
+		t.Fatal(err)
+	}
 }
 
 func TestDefinitionsOfOrderedTopics(t *testing.T) {

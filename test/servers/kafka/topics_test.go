@@ -236,3 +236,19 @@ func TestOrderedTopicInUseGetsNoPartitions(t *testing.T) {
 		w.growTopic(nil, "orders", 4)
 	})
 }
+
+func TestTopicWithoutDeclaredOrderGetsPartitions(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s := single(t)
+		s.run("topic create prices -q 2 -a cleanup.policy=COMPACTION")
+		s.run("topic create orders -q 2")
+		s.run("group create tracking --orderly")
+		s.run("offset reset tracking orders --to end -y")
+		w := s.dial(0)
+		for _, topic := range []string{"prices", "orders"} {
+			s.run("produce " + topic + " --keys a 1")
+			w.growTopic(nil, topic, 3)
+			w.wantPartitions(topic, 3)
+		}
+	})
+}

@@ -18,7 +18,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
-	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -71,9 +70,9 @@ func (w *world) changeQueues(t *topic, queues int32, command func() error) {
 		w.topicValues(t.name, func(c *protocol.TopicConfig) string { return fmt.Sprint(c.ReadQueueNums, c.WriteQueueNums) }))
 }
 
-// movingKeys returns the context of a change of a topic's queues under traffic, which is forced if the topic is ordered.
-func (w *world) movingKeys(t *topic) context.Context {
-	return admin.Force(w.ctx, attr.DependsOnKeyPlaces(&protocol.TopicConfig{Attributes: t.attributes}, attr.KeyUse{}) == attr.KeysOrdered)
+// movingKeys returns the context of a change of a topic's queues under traffic, which may put its messages out of order.
+func (w *world) movingKeys() context.Context {
+	return admin.Consenting(w.ctx, protocol.ConsentDisorder)
 }
 
 func (w *world) expand(t *topic, queues int32) {
@@ -83,7 +82,7 @@ func (w *world) expand(t *topic, queues int32) {
 			return unlessDone(err)
 		}
 		changes[0].Settle = time.Second // in case that this is a growth
-		return errOf(clusteradmin.Expand(w.movingKeys(t), w.admin(), t.name, changes))
+		return errOf(clusteradmin.Expand(w.movingKeys(), w.admin(), t.name, changes))
 	})
 }
 
@@ -93,7 +92,7 @@ func (w *world) shrink(t *topic, queues int32) {
 	w.changeQueues(t, queues, func() error {
 		changes, _, err := clusteradmin.PlanShrink(w.ctx, w.admin(), everywhere, t.name, queues)
 		if err == nil {
-			err = clusteradmin.StopWrites(w.movingKeys(t), w.admin(), t.name, changes)
+			err = clusteradmin.StopWrites(w.movingKeys(), w.admin(), t.name, changes)
 		}
 		if err != nil {
 			return unlessDone(err)

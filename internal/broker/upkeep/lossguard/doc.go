@@ -9,7 +9,8 @@
 //   - Guard assesses a change (assess.go), and refuses a lossy one without protocol.Consent (guard.go). A change for several
 //     broker groups is decided by one broker, which asks the masters of the others (peers.go).
 //   - Guard also decides which change of an ordered topic begins a growth (package growth). It refuses the others that
-//     move keys, unless they have consent to that, or the topic is idle and consumed (order.go).
+//     move keys, unless they have consent to that, or the topic is idle and consumed (order.go). The same holds for a
+//     topic that a group reads in order, and for a compacted one, whose values are never consumed.
 //   - Queues turns a request for fewer queues into two steps. Producers lose the queues at once, and consumers when
 //     they have read them. The attribute attr.ReadQueuesTarget is the only state, so it survives a failover.
 //   - Keeper covers the limits that get lower without a request, as at a start. It keeps the old values in force until

@@ -49,6 +49,8 @@ type Deps struct {
 	UnreadOfExpired func(group string, away time.Duration) int64
 	// Undecided returns the number of pending transactions that began before a time in Unix milliseconds.
 	Undecided func(beforeMs int64) int64
+	// ReadInOrder reports whether a group reads a topic in order, as far as this broker knows.
+	ReadInOrder func(topic string) bool
 	// AllowGrowth returns an error if a topic cannot get protocol.AttrGrowth yet. It may block.
 	AllowGrowth func(topic string) error
 	// Writable reports whether the settings of this broker let producers write to it.

@@ -3,7 +3,7 @@
 
 package lossguard
 
-// The changes that move the keys of an ordered topic to other queues.
+// The changes that move the keys of a topic to other queues, if that is ordered, compacted, or read in order.
 
 import (
 	"cmp"
@@ -28,8 +28,40 @@ const (
 	permissionSetting = "brokerPermission"
 )
 
-// stopProducers is the way to move keys safely.
-var stopProducers = protocol.Say("stop the producers, wait until the groups have consumed the topic, and repeat the change")
+// keyedTopic is a topic whose keys must stay in their queues.
+type keyedTopic struct {
+	is      *protocol.Phrase // says why
+	instead *protocol.Phrase // is the way to move the keys safely
+	ordered bool             // is true if its settings ask for order
+}
+
+// keyed returns nil if the keys of a topic may move. places has its settings by broker group.
+func keyed(name string, places map[string]*protocol.TopicConfig, readInOrder bool) *keyedTopic {
+	found := map[attr.KeyDependence]bool{}
+	compacted := false // An ordered topic can be compacted too.
+	for _, c := range places {
+		found[attr.DependsOnKeyPlaces(c, attr.KeyUse{ReadInOrder: readInOrder})] = true
+		compacted = compacted || protocol.IsCompacted(c.Attributes)
+	}
+	k := &keyedTopic{
+		instead: protocol.Say("stop the producers, wait until the groups have consumed the topic, and repeat the change"),
+		ordered: found[attr.KeysOrdered],
+	}
+	if compacted {
+		k.instead = protocol.Say("copy it to a new topic with 'goddard topic export --latest' and 'goddard topic import'")
+	}
+	switch {
+	case k.ordered:
+		k.is = protocol.Say("topic %s is ordered", name)
+	case found[attr.KeysCompacted]:
+		k.is = protocol.Say("topic %s is compacted", name)
+	case found[attr.KeysReadInOrder]:
+		k.is = protocol.Say("topic %s is read by an orderly group", name)
+	default:
+		return nil
+	}
+	return k
+}
 
 // CheckOrder checks what a request does to ordered topics, and notes in r which of them grow. The request is for some
 // broker groups, for all of them, or without either for this one. A refusal has the cause protocol.ErrWouldReorder.
@@ -92,7 +124,7 @@ func (g *Guard) JudgeOrder(ctx context.Context, change *protocol.ProposedChange,
 }
 
 func isOrdered(c *protocol.TopicConfig) bool {
-	return c != nil && attr.DependsOnKeyPlaces(c, attr.KeyUse{}) == attr.KeysOrdered
+	return attr.DependsOnKeyPlaces(c, attr.KeyUse{}) == attr.KeysOrdered
 }
 
 // movesKeys reports whether a change gives producers other queues at a broker group. before is nil if that lacks the topic.
@@ -105,20 +137,29 @@ func movesKeys(before *protocol.TopicConfig, t *protocol.ProposedTopic) bool {
 // judgeTopic reports whether the changes of a topic, by broker group, are a growth, and why they are refused.
 func (g *Guard) judgeTopic(ctx context.Context, name string, changes map[string]*protocol.ProposedTopic) (bool, *protocol.Phrase) {
 	places := g.knownPlaces(name)
-	maps.DeleteFunc(changes, func(group string, t *protocol.ProposedTopic) bool { return !movesKeys(places[group], t) })
-	hasOrder := func() bool { return slices.ContainsFunc(slices.Collect(maps.Values(places)), isOrdered) }
-	// Without controllers, only the route shows whether a topic that is new here exists elsewhere.
-	mayExist := len(places) == 0 && !g.d.Peers.Metadata.Shared() && !g.routesAreSlow()
-	if len(changes) == 0 || !(hasOrder() || mayExist) {
+	staysPut := func(group string, t *protocol.ProposedTopic) bool { return !movesKeys(places[group], t) }
+	maps.DeleteFunc(changes, staysPut)
+	if len(changes) == 0 {
+		return false, nil
+	}
+	readInOrder := g.d.ReadInOrder(name)
+	// A group reads a topic at all its broker groups, so only a broker without the topic has to ask others. Without
+	// controllers, only the route shows whether it exists elsewhere.
+	mayBeElsewhere := places[g.d.Broker] == nil && (len(places) > 0 || !g.d.Peers.Metadata.Shared()) && !g.routesAreSlow()
+	if keyed(name, places, readInOrder) == nil && !mayBeElsewhere {
 		return false, nil
 	}
 	began := time.Now()
 	unknown := g.d.Peers.addRouted(ctx, name, g.d.Broker, places)
+	maps.DeleteFunc(changes, staysPut)
+	k := keyed(name, places, readInOrder)
+	if k == nil && len(changes) > 0 && time.Since(began) < routeTimeout {
+		k = keyed(name, places, g.d.Peers.readInOrder(ctx, name, slices.Collect(maps.Keys(places))))
+	}
 	if time.Since(began) >= routeTimeout {
 		g.routeTimedOut.Store(new(time.Now()))
 	}
-	maps.DeleteFunc(changes, func(group string, t *protocol.ProposedTopic) bool { return !movesKeys(places[group], t) })
-	if len(changes) == 0 || !hasOrder() {
+	if len(changes) == 0 || k == nil {
 		return false, nil
 	}
 	obstacle := protocol.Say("it is on several broker groups")
@@ -127,7 +168,7 @@ func (g *Guard) judgeTopic(ctx context.Context, name string, changes map[string]
 		after := changed(before, t)
 		after.Order = t.Order
 		switch {
-		case before == nil && !isOrdered(after): // An application creates its topic on all brokers at each start.
+		case before == nil && k.ordered && !isOrdered(after): // An application creates its topic on all brokers at each start.
 			return false, protocol.Say(
 				"topic %s is ordered, and %s would get it without order. To give it more queues, run 'goddard topic expand %s --queues NUMBER'",
 				name, group, name)
@@ -143,15 +184,15 @@ func (g *Guard) judgeTopic(ctx context.Context, name string, changes map[string]
 		}
 	}
 	if unknown != nil {
-		return obstacle == nil, protocol.Say("topic %s is ordered, and its other broker groups cannot be checked now (%s)", name, unknown)
+		return obstacle == nil, protocol.Say("%s, and its other broker groups cannot be checked now (%s)", k.is, unknown)
 	}
 	if obstacle == nil {
 		return true, nil
 	}
 	if use := g.useAt(ctx, name, places); use != nil {
 		return false, protocol.Say(
-			"topic %s is ordered, its keys would go to other queues, and %s. The brokers cannot keep the order, because %s. Instead, %s",
-			name, use, obstacle, stopProducers)
+			"%s, its keys would go to other queues, and %s. The brokers cannot keep the order, because %s. Instead, %s",
+			k.is, use, obstacle, k.instead)
 	}
 	return false, nil
 }
@@ -195,14 +236,17 @@ func (g *Guard) judgeDrain(ctx context.Context, value string) *protocol.Phrase {
 	}
 	_, all := g.d.Topics.All()
 	for _, t := range all {
-		if !isOrdered(&t.TopicConfig) || !protocol.CanWrite(t.Perm) {
+		if !protocol.CanWrite(t.Perm) && !attr.RouteKeepsQueues(&t.TopicConfig) { // It has no keys here.
+			continue
+		}
+		k := keyed(t.TopicName, map[string]*protocol.TopicConfig{g.d.Broker: &t.TopicConfig}, g.d.ReadInOrder(t.TopicName))
+		if k == nil {
 			continue
 		}
 		places := g.knownPlaces(t.TopicName)
 		_ = g.d.Peers.addRouted(ctx, t.TopicName, g.d.Broker, places) // The use at the known places decides then.
 		if use := g.useAt(ctx, t.TopicName, places); use != nil {
-			return protocol.Say("topic %s is ordered, its keys would lose their queues at %s, and %s. Instead, %s",
-				t.TopicName, g.d.Broker, use, stopProducers)
+			return protocol.Say("%s, its keys would lose their queues at %s, and %s. Instead, %s", k.is, g.d.Broker, use, k.instead)
 		}
 	}
 	return nil
@@ -255,6 +299,9 @@ func (g *Guard) use(name string) *protocol.Phrase {
 	}
 	for _, id := range s.QueueIDs(name) {
 		first, end := s.QueueRange(name, id)
+		if first < end && t.CleanupPolicy == topic.Compaction {
+			return protocol.Say("the values that it has at %s would never be replaced", g.d.Broker)
+		}
 		recent := first < end && s.TimeOfDay().Sub(time.UnixMilli(s.TimeOf(name, id, end-1))).Abs() < idleAfter
 		if recent || s.NextOffset(name, id) > max(end, 0) {
 			return protocol.Say("it got a message at %s in the last %s", g.d.Broker, idleAfter)

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
@@ -158,6 +159,33 @@ func (p Peers) ofTopic(name string) Peers {
 		return masters, err
 	}
 	return wider
+}
+
+// readInOrder reports whether the master of one of some broker groups knows a group that reads a topic in order. A master
+// that does not answer counts as knowing none, so that an outage does not stop the changes of all ordinary topics.
+func (p Peers) readInOrder(ctx context.Context, name string, groups []string) bool {
+	if len(groups) == 0 || protocol.IsRetryTopic(name) || protocol.IsDeadLetterTopic(name) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, routeTimeout)
+	defer cancel()
+	data, _ := p.Route(ctx, name) // Without a route, no master can be asked.
+	if data == nil {
+		return false
+	}
+	var found atomic.Bool
+	parallel.Each(maxCalls, data.BrokerDatas, func(_ int, b protocol.BrokerData) {
+		if b.Master() == "" || !slices.Contains(groups, b.BrokerName) {
+			return
+		}
+		req := &remoting.Command{Code: protocol.QueryTopicConsumeByWho, Header: header.Of(&protocol.TopicHeader{Topic: name})}
+		resp, err := response.Check(p.Client.Call(ctx, b.Master(), req))
+		var list protocol.GroupList
+		if err == nil && javajson.Unmarshal(resp.Body, &list) == nil && list.ReadInOrder {
+			found.Store(true)
+		}
+	})
+	return found.Load()
 }
 
 func (p Peers) topicAt(ctx context.Context, addr, name string) (*protocol.TopicConfig, error) {

@@ -12,15 +12,18 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
+	"github.com/goddard-mq/goddard/internal/broker/consume/inorder"
 	"github.com/goddard-mq/goddard/internal/broker/consume/lite"
 	"github.com/goddard-mq/goddard/internal/broker/consume/pop"
 	"github.com/goddard-mq/goddard/internal/broker/consume/readers"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/state/history"
+	"github.com/goddard-mq/goddard/internal/broker/state/learnt"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/retry"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/hold"
 	"github.com/goddard-mq/goddard/internal/broker/view/groupview/backlog"
 	"github.com/goddard-mq/goddard/internal/broker/view/groupview/lightlag"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -50,6 +53,8 @@ type View struct {
 	Light   *lightlag.Tracker
 	Backlog backlog.Estimator
 	Locks   *group.Locks
+	InOrder *inorder.Table
+	Learnt  *learnt.Table
 	Divider *split.Divider
 	Readers *readers.List
 	State   *state.State
@@ -81,10 +86,17 @@ func (v *View) ReadsInOrder(group, topic string) bool {
 	return g != nil && g.ConsumeMessageOrderly || v.Locks.Ordered(group, nil, time.Now()) || v.Pop.Ordered(group, topic)
 }
 
-// HasOrderlyGroup reports whether ReadsInOrder is true for a group of a topic. The broker need not have the topic: a heartbeat names all
-// subscriptions of a member.
+// HasOrderlyGroup reports whether a group of a topic is declared as orderly, or is known to read it in order. A deleted or abandoned
+// group does not count. The broker need not have the topic: a heartbeat names all subscriptions of a member.
 func (v *View) HasOrderlyGroup(topic string) bool {
-	return slices.ContainsFunc(v.GroupsOf(topic), func(group string) bool { return v.ReadsInOrder(group, topic) })
+	return slices.ContainsFunc(v.GroupsOf(topic), func(name string) bool {
+		g := v.Groups.Get(name)
+		if g == nil || !(g.ConsumeMessageOrderly || v.InOrder.Reads(topic, name)) {
+			return false
+		}
+		// The return of an abandoned group is recorded only at the next survey of the holds.
+		return !hold.Abandoned(v.Learnt, name, topic) || slices.Contains(v.Members.GroupsOf(topic), name)
+	})
 }
 
 // Subscribes returns false if the group has members and none reads the topic. Old progress in the topic is not shown then.
