@@ -187,6 +187,9 @@ func (s *Server) authenticate(w http.ResponseWriter, r *http.Request, o *api.Ope
 		w.Header().Set("WWW-Authenticate", `Basic realm="Goddard"`)
 	}
 	switch {
+	case hasPassword && o.Frequent: // These operations accept keys, see callerOf.
+		return account.User{}, apierror.Refused(http.StatusUnauthorized,
+			"wrong name, secret key or password, or the user is disabled")
 	case hasPassword:
 		return account.User{}, apierror.Refused(http.StatusUnauthorized,
 			"wrong name or password, or the user is disabled or has no role; a secret key is no password")

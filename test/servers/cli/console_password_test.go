@@ -66,4 +66,12 @@ func TestConsolePasswordGivesNoRights(t *testing.T) {
 	if body, _ := io.ReadAll(resp.Body); resp.StatusCode != http.StatusUnauthorized || !strings.Contains(string(body), "a secret key is no password") {
 		t.Errorf("a login with a secret key: %d %s", resp.StatusCode, body)
 	}
+	sent, err := http.Post("http://shop:wrong-key@"+g.says["http"]+"/api/v1/topics/orders/messages", "application/json", strings.NewReader("{}"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = sent.Body.Close() }()
+	if body, _ := io.ReadAll(sent.Body); sent.StatusCode != http.StatusUnauthorized || !strings.Contains(string(body), "wrong name, secret key") {
+		t.Errorf("a send with a wrong key: %d %s", sent.StatusCode, body)
+	}
 }
