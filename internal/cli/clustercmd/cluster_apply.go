@@ -5,6 +5,7 @@ package clustercmd
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -104,6 +105,9 @@ func (f *applyFlags) run(cmd *cobra.Command, path string) error {
 		plan.Changes = append(plan.Changes, u.Change)
 	}
 	if err := f.define(cmd, a, old, plan); err != nil {
+		if f.dryRun && (errors.As(err, new(unforcedError)) || protocol.NeedsForce(err)) {
+			return cmp.Or(f.print(cmd, old, plan), err)
+		}
 		return err
 	}
 	for line := range strings.Lines(users.Warnings.In(path)) {
@@ -116,6 +120,11 @@ func (f *applyFlags) run(cmd *cobra.Command, path string) error {
 	}
 	return f.print(cmd, old, plan)
 }
+
+// unforcedError is the refusal of a valid file that needs --force.
+type unforcedError struct{ error }
+
+func (e unforcedError) Unwrap() error { return e.error }
 
 // define applies the settings, topics and groups of a file, or with --dry-run checks them. It changes nothing unless
 // all changes are confirmed, also those of users.
@@ -142,10 +151,10 @@ func (f *applyFlags) define(cmd *cobra.Command, a *admin.Conn, old *clusteradmin
 		return err
 	}
 	if objects {
-		return faultsOf(file, define.Objections, plan)
+		return unforcedError{faultsOf(file, define.Objections, plan)}
 	}
 	if unconfirmed != nil {
-		return fmt.Errorf("%w: this needs --force", unconfirmed)
+		return unforcedError{fmt.Errorf("%w: this needs --force", unconfirmed)}
 	}
 	plan.Costs().Without(change.Objected).Notify(a)
 	return nil

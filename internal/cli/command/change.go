@@ -59,7 +59,7 @@ func ReportDone(cmd *cobra.Command, output, what, name string, done []admin.Brok
 	for _, b := range done {
 		var err error
 		if output == "json" {
-			err = render.PrintJSON(cmd.OutOrStdout(), map[string]string{"name": name, "done": what, "cluster": b.Cluster, "broker": b.Name, "addr": b.Addr})
+			err = render.PrintJSON(cmd.OutOrStdout(), doneLine(what, name, b))
 		} else {
 			_, err = render.Fprintf(cmd.OutOrStdout(), "%s %s at %s%s\n", name, what, b, details)
 		}
@@ -68,6 +68,11 @@ func ReportDone(cmd *cobra.Command, output, what, name string, done []admin.Brok
 		}
 	}
 	return nil
+}
+
+// doneLine returns the JSON object of ReportDone for one broker.
+func doneLine(what, name string, b admin.Broker) map[string]any {
+	return map[string]any{"name": name, "done": what, "cluster": b.Cluster, "broker": b.Name, "addr": b.Addr}
 }
 
 // Update applies the plan of new settings, which configs has by broker group. It returns the changed brokers, sorted,

@@ -141,7 +141,7 @@ func printPlan(w io.Writer, plan *change.Plan) error {
 	return nil
 }
 
-// Preview prints the plan of a dry run, after the lines for the brokers. Beside JSON, it goes to standard error.
+// Preview prints a plan as text. Beside JSON, it goes to standard error.
 func Preview(cmd *cobra.Command, output string, plan *change.Plan) error {
 	if output == "json" {
 		return printPlan(cmd.ErrOrStderr(), plan)

@@ -92,6 +92,5 @@ func previewGroupDelete(cmd *cobra.Command, f *command.ClusterFlags, plan *chang
 		return err
 	}
 	masters = slices.DeleteFunc(masters, func(b admin.Broker) bool { return configs[b.Name] == nil })
-	return errors.Join(command.ReportDone(cmd, f.Output.Value, "would be deleted", group, masters, ""),
-		command.Preview(cmd, f.Output.Value, plan))
+	return command.ReportPlanAt(cmd, f.Output.Value, "would be deleted", group, masters, plan)
 }

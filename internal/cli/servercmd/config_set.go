@@ -93,7 +93,7 @@ func changeBrokers(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, c
 	}
 	if dryRun {
 		cmd.PrintErrln("dry run: nothing was changed")
-		return command.Preview(cmd, f.Output.Value, plan)
+		return command.ReportPlan(cmd, f.Output.Value, plan)
 	}
 	unseen, err := c.Settle(cmd, plan, "Change it?")
 	if err != nil {

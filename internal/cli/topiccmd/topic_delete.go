@@ -57,8 +57,7 @@ func deleteTopic(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, c *
 		if err != nil {
 			return err
 		}
-		return errors.Join(command.ReportDone(cmd, f.Output.Value, "would be deleted", topic, masters, ""),
-			command.Preview(cmd, f.Output.Value, plan))
+		return command.ReportPlanAt(cmd, f.Output.Value, "would be deleted", topic, masters, plan)
 	}
 	if _, err := c.Settle(cmd, plan, "Delete topic "+topic+"?"); err != nil {
 		return err

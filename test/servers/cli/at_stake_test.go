@@ -38,6 +38,7 @@ func TestRemovalsCountWhatIsKeptOrWaits(t *testing.T) {
 	const history = "messages that topic ledger loses before its own retention time ends: "
 	for _, s := range []invocation{
 		{"delayed messages", "topic delete unpaid", exitFailed, "", "delayed messages that will never be delivered: 3"},
+		{"a plan in JSON", "topic delete unpaid --dry-run -o json", exitOK, `.*"needsConfirmation":true,"lost":\[\{"kind":"delayed","count":3.*`, ""},
 		{"values", "topic delete prices", exitFailed, "", "values that the compacted topic prices loses: at most 1"},
 		{"a history", "topic delete ledger", exitFailed, "", history + "3"},
 		{"a purge", "topic purge ledger --dry-run", exitOK, ".*", history + "3"},
@@ -77,6 +78,8 @@ groups:
 	} {
 		invocation{old, "cluster apply -", exitFailed, "", want}.run(t, c, old)
 	}
+	dryRun := invocation{"a dry run", "cluster apply - --dry-run", exitFailed, ".*would be changed: order true -> false.*", "needs --force"}
+	dryRun.run(t, c, "topics: [{name: orders, queues: 1}]")
 	if after := run(t, c, "", "cluster", "export").out; after != before {
 		t.Errorf("refused files have changed\n%s\nto\n%s", before, after)
 	}
@@ -127,6 +130,7 @@ func TestSettingsThatCutClientsOff(t *testing.T) {
 		{"one address for all", "config set mappedHost=localhost --force", exitFailed, "", "the address of one broker"},
 		{"other name servers", "config set namesrvAddr=192.0.2.1:9876", exitFailed, "", "turns to other servers"},
 		{"a restart", "config set defaultTopicQueueNums=3 --dry-run", exitOK, ".*after a restart of broker-a, broker-b.*", "dry run"},
+		{"JSON", "config set brokerPermission=4 --dry-run -o json", exitOK, `\{"dryRun":true,"plan":.*"kind":"outage".*`, "dry run"},
 		{"the same time", "config set fileReservedTime=72 --dry-run", exitOK, ".*counts as chosen.*", "dry run"},
 		{"a typo", "config set fileReservedTim=3 --dry-run", exitOK, ".*brokers have no setting fileReservedTim.*", "dry run"},
 		{"a fixed setting", "config set mappedFileSizeCommitLog=1048576 --dry-run", exitOK, ".*cannot be changed by a request.*", "dry run"},
