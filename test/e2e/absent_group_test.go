@@ -7,6 +7,7 @@ package e2e
 
 import (
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -93,7 +94,12 @@ func testCommandsWhileNoBrokerOfAGroupRuns(t *testing.T) {
 		t.Errorf("a recorded deletion in the console: %d %s", status, body)
 	}
 	// The absent group cannot count what a shorter time removes, so that needs an answer. For unread messages, each time is shorter.
-	for _, input := range []string{`{"retention":"30d","confirm":"yes"}`, `{"retention":"default","confirm":"yes"}`} {
+	status, body := c.sendToConsole(running, "PUT", "/topics/everywhere", `{"retention":"30d"}`)
+	token := regexp.MustCompile(`"token":"([^"]+)"`).FindStringSubmatch(body)
+	if status != 409 || token == nil || !strings.Contains(body, "thelossesatbroker-bcannotbecounted") {
+		t.Fatalf("a change without an answer: %d %s", status, body)
+	}
+	for _, input := range []string{`{"retention":"30d","confirm":"` + token[1] + `"}`, `{"retention":"default","confirm":"yes"}`} {
 		status, body := c.sendToConsole(running, "PUT", "/topics/everywhere", input)
 		if status != 200 || !strings.Contains(body, "retentiontimeatbroker-b") {
 			t.Errorf("the console gets %s: %d %s", input, status, body)

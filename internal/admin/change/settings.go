@@ -35,6 +35,7 @@ func (c *SetSettings) Describe(ctx context.Context, p *Plan) error {
 	}
 	known := append(review.Lowered(ctx, p.Admin, p.Target), review.Warnings()...)
 	p.addCosts(safety.SettingsCosts(ctx, p.Admin, p.Target, c.Values), known)
+	p.needs |= review.Needs()
 	return nil
 }
 

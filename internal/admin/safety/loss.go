@@ -85,7 +85,26 @@ func Assess(ctx context.Context, a *admin.Conn, t admin.Target, change *protocol
 		}
 		c.Add(one)
 	}
+	if len(c.silent) > 0 {
+		open.Silent = c.silent
+		c.Needs |= uncounted(ctx, a, t, &open)
+	}
 	return c
+}
+
+// uncounted asks one master whether a change needs protocol.ConsentUncounted. That master may be outside the target,
+// which may have no other broker groups than the silent ones.
+func uncounted(ctx context.Context, a *admin.Conn, t admin.Target, change *protocol.ProposedChange) protocol.Consent {
+	masters, _ := a.Masters(ctx, admin.Target{Cluster: t.Cluster}) // Without a master, the change itself fails.
+	for _, b := range masters {
+		if b.Addr == "" || slices.Contains(change.Silent, b.Name) {
+			continue
+		}
+		if answer, err := assessAt(ctx, a, b, javajson.Marshal(change, javajson.Standard)); err == nil {
+			return answer.Needs & protocol.ConsentUncounted
+		}
+	}
+	return 0
 }
 
 // Identify returns the ids of some objects at a master, see protocol.Assessment.IDs. Some brokers have none.

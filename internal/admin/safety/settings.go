@@ -124,6 +124,16 @@ func (r *SettingsReview) Refusal() error {
 	return nil
 }
 
+// Needs returns the consent that the brokers need because their flags or variables would undo the change.
+func (r *SettingsReview) Needs() (c protocol.Consent) {
+	for _, b := range r.brokers {
+		for _, s := range b.Settings {
+			c |= s.Needs
+		}
+	}
+	return c
+}
+
 // Unset returns what an unset does at the brokers: the keys that return to their own configuration, and the shared values
 // that the others get.
 func (r *SettingsReview) Unset() (original []string, shared map[string]string) {
@@ -180,10 +190,11 @@ func (r *SettingsReview) effects(key string) (all Warnings) {
 	}
 	add(Setting, func(s protocol.SettingPreview) bool { return isSet && s.Unused != "" },
 		func(at string, s protocol.SettingPreview) Text { return Say("at %s, %s %s", at, key, s.Unused) })
-	add(Setting, func(s protocol.SettingPreview) bool { return s.Pinned != nil && *s.Pinned != s.New },
-		func(at string, s protocol.SettingPreview) Text {
-			return Say("at %s, a flag or variable of the server sets %s=%s again at the next start", at, key, *s.Pinned)
-		})
+	undone := func(at string, s protocol.SettingPreview) Text {
+		return Say("at %s, a flag or variable of the server sets %s=%s again at the next start", at, key, *s.Pinned)
+	}
+	add(Refused, func(s protocol.SettingPreview) bool { return s.Pinned != nil && s.Needs != 0 }, undone)
+	add(Setting, func(s protocol.SettingPreview) bool { return s.Pinned != nil && *s.Pinned != s.New && s.Needs == 0 }, undone)
 	add(Setting, func(s protocol.SettingPreview) bool { return !isSet && s.Shared && s.New == s.Old },
 		func(at string, s protocol.SettingPreview) Text {
 			return Say("at %s, %s stays %s, because that value is set for other brokers too: unset it for all", at, key, s.New)

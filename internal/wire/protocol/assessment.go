@@ -33,6 +33,8 @@ type ProposedChange struct {
 	Order bool `json:"order,omitempty"`
 	// UseOf names the topic for which Assessment.Use is wanted.
 	UseOf string `json:"useOf,omitempty"`
+	// Silent has broker groups that cannot be asked. Assessment.Needs then has ConsentUncounted if a limit gets lower there.
+	Silent []string `json:"silent,omitempty"`
 	// Identify has the objects for which Assessment.IDs is wanted.
 	Identify []Object `json:"identify,omitempty"`
 }

@@ -47,6 +47,8 @@ type SettingPreview struct {
 	Requested bool `json:"requested,omitempty"`
 	// Pinned is the value that a flag or an environment variable sets at each start, or nil.
 	Pinned *string `json:"pinned,omitempty"`
+	// Needs is the consent without which the broker refuses New, because Pinned would lower that limit again.
+	Needs Consent `json:"needs,omitempty"`
 	// Shared is true if New is a value of the cluster or of the broker group that an unset leaves in force. In the present
 	// state, it is true if there is such a value.
 	Shared bool `json:"shared,omitempty"`

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/goddard-mq/goddard/internal/cli"
+	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 )
@@ -134,6 +135,16 @@ func TestYesToDisorderHidesNoQueue(t *testing.T) {
 	} {
 		atTerminal(t, test.typed, test.args, test.question, test.printed)
 	}
+}
+
+func TestYesRaisesALimitThatAFlagWouldUndo(t *testing.T) {
+	g := startGuarded(t, "--auth", "--console=false", "--data", t.TempDir(), "--set", "fileReservedTime=72")
+	const undone = "sets fileReservedTime=72 again at the next start"
+	g.expect(g.admin, "config set fileReservedTime=30d", false, undone)
+	t.Setenv("NAMESRV_ADDR", g.says["name server"])
+	t.Setenv(command.AccessKeyVariable, g.admin.AccessKey)
+	t.Setenv(command.SecretKeyVariable, g.admin.SecretKey)
+	atTerminal(t, "y\n", "config set fileReservedTime=30d", undone, "fileReservedTime=720")
 }
 
 // atTerminal runs a command at a terminal on which somebody has typed text, and compares its question and output.

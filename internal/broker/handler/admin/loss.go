@@ -41,7 +41,11 @@ func PreviewChange(guard *lossguard.Guard, stalls *stallcheck.Checker, identitie
 		costs.IDs = identities.of(change.Identify)
 		costs.Typed = true
 		if costs.Guarded {
-			costs.Needs = costs.Harms()
+			uncounted, err := guard.Uncounted(&change)
+			if err != nil {
+				return nil, err
+			}
+			costs.Needs = costs.Harms() | uncounted
 		}
 		return handler.JSON(costs), nil
 	}

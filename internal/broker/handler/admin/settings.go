@@ -328,10 +328,15 @@ func (h *SettingsHandler) unusedOf(keys []string) []string {
 func (h *SettingsHandler) undoneAtStart(values []config.KV) (texts []string) {
 	for _, kv := range values {
 		pinned := h.pinnedValues([]string{kv.Key})[kv.Key]
-		if pinned != nil && lossguard.KeepsMore(kv.Key, kv.Value, *pinned) {
+		if isUndone(kv.Key, kv.Value, pinned) {
 			texts = append(texts, fmt.Sprintf("a flag or variable of the server sets %s=%s again at the next start, so change it there too",
 				kv.Key, *pinned))
 		}
 	}
 	return texts
+}
+
+// isUndone reports whether a value raises a limit above pinned, which a flag or a variable sets at each start. pinned may be nil.
+func isUndone(key, value string, pinned *string) bool {
+	return pinned != nil && lossguard.KeepsMore(key, value, *pinned)
 }

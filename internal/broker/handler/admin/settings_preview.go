@@ -68,6 +68,10 @@ func (h *SettingsHandler) Preview(x *remoting.Exchange) (*remoting.Command, erro
 		}
 		_, isShared := shared[key]
 		stored := running.Identity.AsMapped(config.Property{Key: key}).Key
+		var needs protocol.Consent
+		if _, set := q.Set[key]; set && running.Loss.Refuse && isUndone(key, next[key], pinned[key]) {
+			needs = protocol.ConsentLoss
+		}
 		preview.Settings[key] = protocol.SettingPreview{
 			Old:       old[key],
 			New:       next[key],
@@ -76,6 +80,7 @@ func (h *SettingsHandler) Preview(x *remoting.Exchange) (*remoting.Command, erro
 			Restart:   refusal == nil && h.needsRestart(stored, trial),
 			Requested: slices.Contains(requested, key),
 			Pinned:    pinned[key],
+			Needs:     needs,
 			Shared:    isShared,
 		}
 	}

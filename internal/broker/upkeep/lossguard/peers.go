@@ -87,6 +87,23 @@ func (g *Guard) assessGroups(
 	return costs, unknown, nil
 }
 
+// Uncounted returns the consent that CheckGroups needs for a change, because the groups in its field Silent do not answer.
+func (g *Guard) Uncounted(change *protocol.ProposedChange) (protocol.Consent, error) {
+	for name := range g.d.Peers.Metadata.BrokerGroups() {
+		if !slices.Contains(change.Silent, name) {
+			continue
+		}
+		p, err := g.plan(change, name, g.d.Peers.topicsOf(name))
+		if err != nil {
+			return 0, err
+		}
+		if len(p.lowered) > 0 {
+			return protocol.ConsentUncounted, nil
+		}
+	}
+	return 0, nil
+}
+
 // mayCost reports whether a change touches a limit at another broker group, whose settings may differ from this broker's.
 func (g *Guard) mayCost(change *protocol.ProposedChange, broker string) bool {
 	if slices.ContainsFunc(slices.Collect(maps.Keys(change.Settings)), IsLimit) || slices.ContainsFunc(change.Unset, IsLimit) {
