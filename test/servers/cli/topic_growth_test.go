@@ -195,7 +195,7 @@ func TestAbandonedGroupGuardsNoTopic(t *testing.T) {
 		wantInVirtualTime(t, c, "", "produce orders created", exitOK, "")
 		readInOrder(t, c, "orders")
 		wantInVirtualTime(t, c, "", "produce orders paid", exitOK, "")
-		wantInVirtualTime(t, c, "", "topic update orders --retention 1h --force", exitOK, "")
+		wantInVirtualTime(t, c, "", "config set fileReservedTime=1 --force", exitOK, "")
 		wantInVirtualTime(t, c, "", "topic expand orders -q 3", exitFailed, "is read by an orderly group")
 		time.Sleep(75 * time.Minute)
 		wantInVirtualTime(t, c, "", "produce orders shipped", exitOK, "")
