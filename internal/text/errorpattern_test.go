@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-package errorpattern
+package text_test
 
 import (
 	"slices"
 	"testing"
+
+	"github.com/goddard-mq/goddard/internal/text/errorpattern"
 )
 
 func TestPatterns(t *testing.T) {
@@ -19,7 +21,7 @@ func TestPatterns(t *testing.T) {
 		"S3Exception: status code 503 for /a/17":   "S3Exception: status code 503 for /a/<*>",
 		"":                                         "",
 	} {
-		if got := Of(text); got != want || !Matches(text, want) || Matches(text, "order <*>") {
+		if got := errorpattern.Of(text); got != want || !errorpattern.Matches(text, want) || errorpattern.Matches(text, "order <*>") {
 			t.Errorf("%q: got %q, want %q as its only pattern", text, got, want)
 		}
 	}
@@ -27,11 +29,15 @@ func TestPatterns(t *testing.T) {
 
 func TestGroups(t *testing.T) {
 	t.Parallel()
-	groups := Groups{}
+	groups := errorpattern.Groups{}
 	for _, text := range []string{"order 2", "port 587", "order 1", "port 587", "order 1"} {
 		groups.Add(text, 2)
 	}
-	if got := groups.Sorted(); !slices.Equal(got, []Group{{"order <*>", "order 1", 6}, {"port 587", "port 587", 4}}) {
+	want := []errorpattern.Group{
+		{Pattern: "order <*>", Example: "order 1", Count: 6},
+		{Pattern: "port 587", Example: "port 587", Count: 4},
+	}
+	if got := groups.Sorted(); !slices.Equal(got, want) {
 		t.Errorf("groups: %v", got)
 	}
 }

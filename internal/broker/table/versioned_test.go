@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-package versioned
+package table_test
 
 import (
 	"strings"
 	"testing"
+
+	"github.com/goddard-mq/goddard/internal/broker/table/versioned"
 )
 
 func TestPagerListsOnceForACopy(t *testing.T) {
 	t.Parallel()
-	var p Pager
+	var p versioned.Pager
 	for _, step := range []struct {
 		what, table, after, page, next string
 		lists                          bool

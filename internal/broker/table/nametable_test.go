@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-package nametable
+package table_test
 
 import (
 	"fmt"
@@ -12,6 +12,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/goddard-mq/goddard/internal/broker/table/nametable"
 	_ "github.com/goddard-mq/goddard/internal/testcluster/testrun/seeded"
 )
 
@@ -19,7 +20,7 @@ import (
 func TestTableIsAMap(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
-		table, model := New[int](), map[string]*int{}
+		table, model := nametable.New[int](), map[string]*int{}
 		name := rapid.SampledFrom([]string{"", "a", "b", "%RETRY%a", "é", "topic@group"})
 		t.Repeat(map[string]func(*rapid.T){
 			"put": func(t *rapid.T) {
@@ -91,7 +92,7 @@ func TestTableIsAMap(t *testing.T) {
 }
 
 func TestLookUpsTakeNoMemory(t *testing.T) {
-	table := New[int]()
+	table := nametable.New[int]()
 	table.Put("Orders", new(int))
 	text, name := "Orders", []byte("Orders")
 	if n := testing.AllocsPerRun(100, func() {
@@ -105,7 +106,7 @@ func TestLookUpsTakeNoMemory(t *testing.T) {
 
 func TestGetOrPutMakesOnce(t *testing.T) {
 	t.Parallel()
-	table := New[int]()
+	table := nametable.New[int]()
 	var wg sync.WaitGroup
 	var mu sync.Mutex
 	made := map[string]int{}
@@ -136,7 +137,7 @@ func TestGetOrPutMakesOnce(t *testing.T) {
 
 func BenchmarkFill(b *testing.B) {
 	for range b.N {
-		table := New[int]()
+		table := nametable.New[int]()
 		for i := range 20_000 {
 			table.Put(fmt.Sprint("topic-", i), new(int))
 		}
@@ -144,7 +145,7 @@ func BenchmarkFill(b *testing.B) {
 }
 
 func BenchmarkGetBytes(b *testing.B) {
-	table := New[int]()
+	table := nametable.New[int]()
 	for i := range 20_000 {
 		table.Put(fmt.Sprint("topic-", i), new(int))
 	}

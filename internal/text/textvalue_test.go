@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-package textvalue
+package text_test
 
 import (
 	"errors"
@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
 )
 
 var noon = time.Date(2026, 12, 27, 12, 0, 0, 0, time.FixedZone("", 8*3600))
@@ -50,26 +52,26 @@ func TestTime(t *testing.T) {
 		"!want a time":             {"", "20261227", "10", "9:02", "soon"},
 	} {
 		for _, text := range texts {
-			got, err := Clock{Now: noon}.Time(text)
+			got, err := textvalue.Clock{Now: noon}.Time(text)
 			check(t, text, got.UTC().Format(time.RFC3339Nano), err, want)
 		}
 	}
 	for text, want := range map[string]string{"1d": "24h0m0s", "+1h": "1h0m0s", "-1h": "-1h0m0s", "1h ago": "-1h0m0s"} {
-		got, err := Clock{Now: noon, Ahead: true}.Time(text)
+		got, err := textvalue.Clock{Now: noon, Ahead: true}.Time(text)
 		check(t, text, got.Sub(noon), err, want)
 	}
 }
 
 func TestRange(t *testing.T) {
 	t.Parallel()
-	end, err := Clock{Now: noon}.End("@9223372036854775807")
+	end, err := textvalue.Clock{Now: noon}.End("@9223372036854775807")
 	if err != nil || end.Year() != 9999 {
 		t.Errorf("Java's largest long as the end: %v, %v", end, err)
 	}
-	if err := errors.Join(CheckRange(noon, end), CheckRange(noon, noon), CheckRange(noon, time.Time{})); err != nil {
+	if err := errors.Join(textvalue.CheckRange(noon, end), textvalue.CheckRange(noon, noon), textvalue.CheckRange(noon, time.Time{})); err != nil {
 		t.Error(err)
 	}
-	if err := CheckRange(end, noon); !errors.Is(err, ErrReversed) {
+	if err := textvalue.CheckRange(end, noon); !errors.Is(err, textvalue.ErrReversed) {
 		t.Errorf("begin after end: %v", err)
 	}
 }
@@ -80,7 +82,7 @@ func TestDuration(t *testing.T) {
 		"0": "0s", "1h30m": "1h30m0s", "1d": "24h0m0s", "1.5D": "36h0m0s", "-1w 1d": "-192h0m0s", "10 min": "10m0s", "１０ｓ": "10s", "2小时": "2h0m0s",
 		"": "!unit", "-": "!unit", "30": "!unit", "1M": "!unit", "1y": "!unit", "1,5h": "!unit", "1d2": "!unit", "100000d100000d": "!too long",
 	} {
-		got, err := Duration(text)
+		got, err := textvalue.Duration(text)
 		check(t, text, got, err, want)
 	}
 }
@@ -91,15 +93,15 @@ func TestNumbers(t *testing.T) {
 		" 8 ": "8", "010": "10", "08": "8", "+5": "5", "−5": "-5", "１６": "16", "0x10": "!want", "1_000": "!separators",
 		"0_10": "!separators", "1,000": "!separators", "1.000": "!fraction", "4k": "!unit", "": "!want", "2147483648": "!to 2147483647",
 	} {
-		got, err := Int(text, 32)
+		got, err := textvalue.Int(text, 32)
 		check(t, text, got, err, want)
 	}
 	for text, want := range map[string]string{"0.5": "0.5", "1e3": "1000", "0,5": "!commas", "NaN": "!want", "inf": "!want"} {
-		got, err := Float(text)
+		got, err := textvalue.Float(text)
 		check(t, text, got, err, want)
 	}
 	for text, want := range map[string]string{"True": "true", "on": "true", "0": "false", "maybe": "!true or false"} {
-		got, err := Bool(text)
+		got, err := textvalue.Bool(text)
 		check(t, text, got, err, want)
 	}
 }
@@ -110,7 +112,7 @@ func FuzzTime(f *testing.F) {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		got, err := Clock{Now: noon, Ahead: true}.Time(text)
+		got, err := textvalue.Clock{Now: noon, Ahead: true}.Time(text)
 		if d, goErr := time.ParseDuration(text); goErr == nil && (err != nil || !got.Equal(noon.Add(d))) {
 			t.Errorf("%q: %v, %v; want %v from now", text, got, err, d)
 		}

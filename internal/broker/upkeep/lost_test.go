@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-package lost_test
+package upkeep_test
 
 import (
 	"context"

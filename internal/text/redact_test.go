@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-package redact
+package text_test
 
 import (
 	"encoding/json"
@@ -10,6 +10,8 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+
+	"github.com/goddard-mq/goddard/internal/text/redact"
 )
 
 func TestURL(t *testing.T) {
@@ -34,14 +36,14 @@ func TestURL(t *testing.T) {
 		"s3://b?endpoint=http://u%3Asecret%40s3":           "s3://b?endpoint=***",
 		"s3://b?endpoint=http://s3?key=secret":             "s3://b?endpoint=***",
 	} {
-		if got := URL(text); got != want || URL(got) != got {
-			t.Errorf("%s: got %s, then %s; want %s", text, got, URL(got), want)
+		if got := redact.URL(text); got != want || redact.URL(got) != got {
+			t.Errorf("%s: got %s, then %s; want %s", text, got, redact.URL(got), want)
 		}
 	}
 	for _, public := range []string{"", "otel:4317",
 		"https://a1b2c3d4e5f6a7b8c9.example/backups-2026/00000000001073741824", "s3://b/9f86d081884c7d65",
 		"file:///srv/a@b?c", "s3://b/p?endpoint=http://s3:9000&region=eu"} {
-		if got := URL(public); got != public {
+		if got := redact.URL(public); got != public {
 			t.Errorf("%s: got %s", public, got)
 		}
 	}
@@ -55,7 +57,7 @@ func TestText(t *testing.T) {
 		"list http://a?t=secret: 404, (s3://k:s@b).":   "list http://a?t=***: 404, (s3://***@b).",
 		"client 10.0.0.1@42 uses https://; why? see x": "client 10.0.0.1@42 uses https://; why? see x",
 	} {
-		if got := Text(text); got != want {
+		if got := redact.Text(text); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}
@@ -64,7 +66,7 @@ func TestText(t *testing.T) {
 func TestWriterKeepsJSONValid(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
-	log := slog.New(slog.NewJSONHandler(Writer(&out), nil))
+	log := slog.New(slog.NewJSONHandler(redact.Writer(&out), nil))
 	log.Info(`Get "http://a?t=secret": refused`, "a", `http://a?t=secret\`, "b", "http://u:secret@a\nnext line")
 	if got := out.String(); strings.Contains(got, "secret") || !json.Valid([]byte(got)) {
 		t.Error(got)
@@ -76,7 +78,7 @@ func TestHandlerHidesSecretsInEveryPartOfARecord(t *testing.T) {
 	const target = "https://user:secret@otel?token=secret"
 	parsed, _ := url.Parse(target)
 	var out strings.Builder
-	log := slog.New(Handler(slog.NewJSONHandler(&out, nil))).With("with", target).WithGroup("g")
+	log := slog.New(redact.Handler(slog.NewJSONHandler(&out, nil))).With("with", target).WithGroup("g")
 	log.Info("cannot reach "+target, "text", target, "err", errors.New(target), "url", parsed, "list", []string{target},
 		slog.Group("inner", "text", target), "ports", []int{1, 2})
 	got := out.String()

@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-package nametable
+package table_test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/goddard-mq/goddard/internal/broker/table/nametable"
+)
 
 func TestSelectionFollowsTheTable(t *testing.T) {
 	t.Parallel()
-	table := New[bool]()
+	table := nametable.New[bool]()
 	table.Select(func(v *bool) bool { return *v })
 	for _, name := range []string{"kept", "changed", "deleted"} {
 		table.GetOrPut(name, func() *bool { return new(true) })

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-package bodyview
+package text_test
 
 import (
 	"encoding/json"
@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/goddard-mq/goddard/internal/testcluster/testproto"
+	"github.com/goddard-mq/goddard/internal/text/bodyview"
 )
 
 func TestIndentChangesOnlyWhiteSpace(t *testing.T) {
@@ -24,7 +25,7 @@ func TestIndentChangesOnlyWhiteSpace(t *testing.T) {
 		"{} {}":      "",
 		strings.Repeat("[", 50) + strings.Repeat("]", 50): "",
 	} {
-		if got := Indent([]byte(body), 1000); got != want {
+		if got := bodyview.Indent([]byte(body), 1000); got != want {
 			t.Errorf("%q: got %q, want %q", body, got, want)
 		}
 	}
@@ -32,25 +33,25 @@ func TestIndentChangesOnlyWhiteSpace(t *testing.T) {
 
 func TestTokens(t *testing.T) {
 	t.Parallel()
-	var got []Token
-	for token := range Tokens(`{"a\":": ["1\\", -1.5e+3, false]}`) {
-		if token != Punctuation {
+	var got []bodyview.Token
+	for token := range bodyview.Tokens(`{"a\":": ["1\\", -1.5e+3, false]}`) {
+		if token != bodyview.Punctuation {
 			got = append(got, token)
 		}
 	}
-	if !slices.Equal(got, []Token{Key, String, Number, Literal}) {
+	if !slices.Equal(got, []bodyview.Token{bodyview.Key, bodyview.String, bodyview.Number, bodyview.Literal}) {
 		t.Errorf("tokens: %v", got)
 	}
 }
 
-func decode(set []byte, name, body string) (Decoded, error) {
-	schema, err := ParseSchema(set)
+func decode(set []byte, name, body string) (bodyview.Decoded, error) {
+	schema, err := bodyview.ParseSchema(set)
 	if err != nil {
-		return Decoded{}, err
+		return bodyview.Decoded{}, err
 	}
 	decoder, err := schema.Decoder(name)
 	if err != nil {
-		return Decoded{}, err
+		return bodyview.Decoded{}, err
 	}
 	return decoder.Decode([]byte(body), 2000)
 }
@@ -106,11 +107,11 @@ func FuzzBodies(f *testing.F) {
 		if d, err := decode(set, "shop.Order", body); err == nil && !json.Valid(d.JSON) {
 			t.Errorf("not JSON: %q", d.JSON)
 		}
-		if text := Indent([]byte(body), 200); len(text) > 200 {
+		if text := bodyview.Indent([]byte(body), 200); len(text) > 200 {
 			t.Errorf("too long: %q", text)
 		}
 		var joined strings.Builder
-		for _, part := range Tokens(body) {
+		for _, part := range bodyview.Tokens(body) {
 			joined.WriteString(part)
 		}
 		if joined.String() != body {

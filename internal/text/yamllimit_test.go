@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-package yamllimit
+package text_test
 
 import (
 	"strings"
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/goddard-mq/goddard/internal/text/yamllimit"
 )
 
 func nodes(n *yaml.Node) int {
@@ -31,7 +33,7 @@ func FuzzCheckText(f *testing.F) {
 		if yaml.Unmarshal([]byte(text), &root) != nil {
 			return
 		}
-		if n := nodes(&root); CheckText([]byte(text), n/3-2) == nil {
+		if n := nodes(&root); yamllimit.CheckText([]byte(text), n/3-2) == nil {
 			t.Errorf("%d nodes pass a limit of %d", n, n/3-2)
 		}
 	})

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-package scrub
+package upkeep_test
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/scrub"
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/store"
 )
@@ -43,15 +44,15 @@ func (l *fakeLog) Check(from int64, _ store.OtherLogs) (res store.CheckResult, e
 }
 
 // start runs a scrubber that checks 1 MiB a second.
-func start(t *testing.T, disk *faultfs.Disk, log Log, interval time.Duration, parts ...Part) (s *Scrubber, stop func()) {
+func start(t *testing.T, disk *faultfs.Disk, log scrub.Log, interval time.Duration, parts ...scrub.Part) (s *scrub.Scrubber, stop func()) {
 	if err := disk.MkdirAll("/store"); err != nil {
 		t.Fatal(err)
 	}
-	s = Open(Deps{
+	s = scrub.Open(scrub.Deps{
 		Logger:   slog.New(slog.DiscardHandler),
 		FS:       disk,
 		Path:     "/store/scrub.json",
-		Config:   func() *Config { return &Config{Interval: interval, BytesPerSecond: mib} },
+		Config:   func() *scrub.Config { return &scrub.Config{Interval: interval, BytesPerSecond: mib} },
 		Log:      log,
 		FileSize: fileSize,
 		Parts:    parts,
@@ -122,8 +123,8 @@ func TestPartsFollowTheLog(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var begun []string
-		part := func(name string, failure error) Part { // A part takes 10 s.
-			return Part{Name: name, Check: func(ctx context.Context, p *Progress) error {
+		part := func(name string, failure error) scrub.Part { // A part takes 10 s.
+			return scrub.Part{Name: name, Check: func(ctx context.Context, p *scrub.Progress) error {
 				begun = append(begun, name)
 				for range 10 {
 					if err := p.Checked(ctx, mib); err != nil {
@@ -135,7 +136,7 @@ func TestPartsFollowTheLog(t *testing.T) {
 				return failure
 			}}
 		}
-		parts := []Part{part("a", errors.New("no disk")), part("b", nil), part("c", nil)}
+		parts := []scrub.Part{part("a", errors.New("no disk")), part("b", nil), part("c", nil)}
 		disk := faultfs.NewDisk()
 		s, stop := start(t, disk, &fakeLog{}, 0, parts...)
 		s.Start()
