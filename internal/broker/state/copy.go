@@ -20,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -51,7 +52,7 @@ type copier struct {
 
 	deletions javaDeletions
 
-	fault atomic.Pointer[error] // see CopyFault
+	fault vsync.Pointer[error] // see CopyFault
 
 	wake   chan struct{} // has an element if the tables must be copied now
 	failed chan struct{} // has an element after a record could not be applied

@@ -31,7 +31,7 @@ type progress struct {
 	// has to know them, too. Else it is math.MaxInt64.
 	searchFrom atomic.Int64
 	// savedFrom is searchFrom of the last run of this broker, until this broker or another one leads. nil: there was nothing to skip.
-	savedFrom atomic.Pointer[int64]
+	savedFrom vsync.Pointer[int64]
 	settled   atomic.Bool // the schedulers run: see State.Tasks
 }
 

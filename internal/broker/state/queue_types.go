@@ -3,10 +3,10 @@
 
 package state
 
-import "sync"
+import "github.com/goddard-mq/goddard/internal/vsync"
 
 // newTypes has the types of the queues of topics whose last settings are in the log of a slave, but may not be in its table yet.
-type newTypes struct{ byTopic sync.Map }
+type newTypes struct{ byTopic vsync.Map }
 
 // newType is the type by the last state record of a topic.
 type newType struct {

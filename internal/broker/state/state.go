@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"math"
 	"net/netip"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -25,6 +24,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -68,7 +68,7 @@ type State struct {
 	log    *slog.Logger
 	store  *store.Store // nil before Open
 	source struct{ *store.Store }
-	list   atomic.Pointer[componentList]
+	list   vsync.Pointer[componentList]
 
 	term     *statelog.Term
 	recorder *statelog.Recorder // of a master
@@ -79,7 +79,7 @@ type State struct {
 	replayed atomic.Bool // the next start applies the records that are written now: see StartRecording
 	known    atomic.Bool // all undelivered messages in the store are known
 
-	lost        atomic.Pointer[[]inventory.Fault] // see lostFiles
+	lost        vsync.Pointer[[]inventory.Fault] // see lostFiles
 	newTypes    newTypes
 	mover       *relocate.Mover
 	progress    progress
@@ -91,12 +91,12 @@ type State struct {
 	journalWanted chan struct{} // has an element if AllowJournal has refused
 
 	deletions *deletions.Table
-	deleting  sync.Map         // ids of the deletions on which requests work
+	deleting  vsync.Map        // ids of the deletions on which requests work
 	resume    chan struct{}    // has an element after a deletion has failed
 	deleted   map[string]int64 // topics whose deletion, at a physical offset, was not committed when the broker became the master
 	// rebuiltUnknown is the set of the topic names for which the recovery of a replica has created queues, although the
 	// state files cover that part of the log and have no such topic.
-	rebuiltUnknown sync.Map
+	rebuiltUnknown vsync.Map
 }
 
 // New returns the state of a broker whose tables were read from their files.

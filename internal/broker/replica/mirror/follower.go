@@ -61,7 +61,7 @@ type Follower struct {
 	objects *tier.Copies
 	// session is the connection over which the log is being copied. It is nil until the history of the mirror has been
 	// compared with that of the source.
-	session atomic.Pointer[session]
+	session vsync.Pointer[session]
 	// refresh passes requests for a new copy of the tables to followTables.
 	refresh chan chan error
 	// retry receives a value to end the pause between two attempts to connect.

@@ -10,11 +10,11 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/disk/archive"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -31,7 +31,7 @@ type session struct {
 	// finishing is set while the log is copied only for awaitLog. A fenced source still writes some state records
 	// (statelog.Kind.BehindFence). A broker with more of them than the first master would have to cut its log, and then
 	// read all of it again.
-	finishing atomic.Pointer[time.Time] // until when
+	finishing vsync.Pointer[time.Time] // until when
 
 	// Used by copyLog only.
 	end     int64  // where the next record belongs

@@ -60,7 +60,7 @@ type failover struct {
 
 	// savedLog is a copy of identity.Log, the id of the commit log, that any goroutine may read. All replicas of one
 	// log have the same id, and unrelated logs have different ids.
-	savedLog atomic.Pointer[string]
+	savedLog vsync.Pointer[string]
 	// hasPeers is the present value for identity.Peers. peersChanged receives a value when it has to be saved.
 	hasPeers     atomic.Bool
 	peersChanged chan struct{}

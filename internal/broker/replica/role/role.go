@@ -8,7 +8,6 @@ import (
 	"errors"
 	"log/slog"
 	"net"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -27,6 +26,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -123,7 +123,7 @@ type member struct {
 	state *state.State
 	// store is nil until LogOpened is called.
 	store  *store.Store
-	status atomic.Pointer[status]
+	status vsync.Pointer[status]
 
 	// mirroring is true while this broker belongs to a mirror, a standby cluster that copies another cluster.
 	//
@@ -142,7 +142,7 @@ type member struct {
 	// dismissing is the set of client connections (*remoting.Conn) that Role.dismissLater will close after a delay.
 	// These clients want the master, but may have reached this broker through an outdated DNS entry. Closing a
 	// connection makes its client reconnect, and look up the master's host name again.
-	dismissing sync.Map
+	dismissing vsync.Map
 
 	slave    slave
 	replicas replicas

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/replica/replication"
@@ -25,8 +24,8 @@ type slave struct {
 	*member
 	options  replication.FollowerOptions
 	follower *replication.Follower
-	lost     *replication.LostParts      // nil in a group without a controller
-	private  atomic.Pointer[privateAddr] // nil while the master answers at its registered address
+	lost     *replication.LostParts     // nil in a group without a controller
+	private  vsync.Pointer[privateAddr] // nil while the master answers at its registered address
 
 	mu           vsync.Mutex
 	masterAddr   string // of the master's main port, "" while it is not known

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -30,7 +31,7 @@ type TermDeps struct {
 type Term struct {
 	d     TermDeps
 	begun atomic.Bool
-	fence atomic.Pointer[protocol.Error]
+	fence vsync.Pointer[protocol.Error]
 }
 
 // NewTerm returns a Term that refuses all records until Begin is called.

@@ -14,6 +14,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/store/segmentfile"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -31,7 +32,7 @@ const (
 
 // backups is what a master knows of the backups that are running.
 type backups struct {
-	lastRequest atomic.Pointer[time.Time]
+	lastRequest vsync.Pointer[time.Time]
 	newest      atomic.Int64 // is the highest number of a segment that a backup may need
 	// sparedSince says since when a segment stays only for backups. It is used only in rounds of cleaning.
 	sparedSince map[*segment]time.Time

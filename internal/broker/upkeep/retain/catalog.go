@@ -13,6 +13,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/diskshare"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/store/segmentfile"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 )
 
@@ -61,7 +62,7 @@ type catalog struct {
 	count   atomic.Int64 // is the number of topics; while it is 0, readers need no lock
 	decided atomic.Int64
 	version atomic.Int64 // counts the changes of the ranges
-	usage   atomic.Pointer[usage]
+	usage   vsync.Pointer[usage]
 	copied  atomic.Bool // is true once a master has sent its catalog
 
 	mu      sync.RWMutex

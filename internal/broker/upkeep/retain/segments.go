@@ -63,15 +63,15 @@ type Deps struct {
 // order: Open, store.Open, and the callbacks of Component.
 type Segments struct {
 	d         Deps
-	fileBytes int64                       // is the size of a log file
-	store     atomic.Pointer[store.Store] // is nil until the component is opened
+	fileBytes int64                      // is the size of a log file
+	store     vsync.Pointer[store.Store] // is nil until the component is opened
 	catalog   catalog
 	pager     versioned.Pager
 	shelf     *shelf
 	holes     holes
 	recent    recentBlocks
 	bookmarks bookmarks
-	verdict   atomic.Pointer[diskshare.Verdict]
+	verdict   vsync.Pointer[diskshare.Verdict]
 	shared    atomic.Int64 // is the result of SharedBytes
 	sizes     logSizes
 	stats     stats
@@ -80,7 +80,7 @@ type Segments struct {
 
 	leads atomic.Bool
 	// master is the broker from which a slave fetches. It is nil until the slave has the catalog and the log of that master.
-	master atomic.Pointer[state.Master]
+	master vsync.Pointer[state.Master]
 
 	// saving is held while the catalog is saved, and guards hasFile.
 	saving  vsync.Mutex

@@ -11,7 +11,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
@@ -21,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/observe/events"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/store/retention"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // rounds is what one round of cleaning remembers for the next.
@@ -49,7 +49,7 @@ type rounds struct {
 	checked, checkedSpace int64
 	// unneeded has the segments that a replica would have rewritten or removed in the last round.
 	unneeded map[*segment]bool
-	damaged  sync.Map // has the segments with a damaged bucket as keys; any goroutine may add one
+	damaged  vsync.Map // has the segments with a damaged bucket as keys; any goroutine may add one
 
 	planFault, rewriteFault faultlog.Fault
 }

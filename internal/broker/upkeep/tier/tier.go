@@ -54,8 +54,8 @@ type Deps struct {
 // store.Open, SetStore, the methods of a state.Component, and Close.
 type Tier struct {
 	d        Deps
-	store    atomic.Pointer[store.Store] // is nil until SetStore is called
-	catalog  atomic.Pointer[catalog]
+	store    vsync.Pointer[store.Store] // is nil until SetStore is called
+	catalog  vsync.Pointer[catalog]
 	cache    *cache
 	reads    reads
 	uploads  uploads

@@ -21,6 +21,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
 // uploads is what other goroutines know about the uploads of a master.
@@ -29,8 +30,8 @@ type uploads struct {
 	urgent  atomic.Int64 // physical offset: retention waits for the messages below it
 	garbage atomic.Bool  // the place may have objects that are not in the catalog
 
-	waiting         atomic.Pointer[time.Time] // since when an upload is due and none has succeeded; nil: none is due
-	failure         atomic.Pointer[error]     // of the last round; nil: none
+	waiting         vsync.Pointer[time.Time] // since when an upload is due and none has succeeded; nil: none is due
+	failure         vsync.Pointer[error]     // of the last round; nil: none
 	bytes, failures atomic.Int64
 }
 
