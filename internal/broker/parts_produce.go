@@ -36,6 +36,7 @@ func (b *Broker) createProducers(_ context.Context, d *Deps) error {
 		Logger:   b.log,
 		FS:       d.FS,
 		Path:     filepath.Join(b.cfg.Load().Store.Root, "config", file),
+		Format:   b.format,
 		Log:      b.store,
 		Recorder: b.state,
 		Clock:    d.Clock,
@@ -51,11 +52,17 @@ func (b *Broker) createProducers(_ context.Context, d *Deps) error {
 		Open:     t.Open,
 		Replayed: t.Add,
 		Flush:    t.Flush,
-		Close:    t.Flush,
+		Close:    t.Close,
 		Cut:      t.Cut,
 		Lead:     t.Lead,
+		Run:      t.Run,
 		Arrived:  t.Arrived,
 		Cleaned:  t.Cleaned,
+		Backup: func(to *state.Backup) {
+			if content := t.File(); content != nil {
+				to.Files[file] = content
+			}
+		},
 	})
 	return nil
 }

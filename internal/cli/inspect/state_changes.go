@@ -23,6 +23,10 @@ var mergers = map[string]merger{
 	"consumerOffset.json":    patch(mergeOffsets),
 	"lmqConsumerOffset.json": patch(mergeOffsets),
 	"agreed.json":            patch(mergeEntries),
+	"coordinatedGroups.json": patch(mergeSet),
+	"offsetNotes.json":       patch(mergeSet),
+	"learnt.json":            patch(mergeSet),
+	"producers.json":         patch(appendProducers),
 	"queueEnds.json":         patch(mergeEntries),
 	"segments.json":          patch(mergeRanges),
 	"tiered.json":            func(file Table, record []byte, _ Table) error { return decoded(applyCatalog)(file, record) },
@@ -56,6 +60,9 @@ func (s *StateFile) readChanges(merge merger) error {
 		s.Changes = append(s.Changes, c)
 		return nil
 	})
+	if s.Table["producers"] != nil {
+		keepNewestProducers(s.Table)
+	}
 	switch g.Records = len(s.Changes); {
 	case err != nil:
 		return err
@@ -94,6 +101,44 @@ func mergeEntries(table, change Table) {
 			delete(table, key)
 		}
 	}
+}
+
+// mergeSet applies a change in the default layout of package statemap.
+func mergeSet(file, change Table) {
+	set := below(file, "set")
+	for _, key := range listOf(change, "removed") {
+		delete(set, fmt.Sprint(key))
+	}
+	maps.Copy(set, asTable(change["set"]))
+}
+
+// appendProducers adds entries of idempotent producers. To search the list for each of them would take too long.
+func appendProducers(file, change Table) {
+	file["producers"] = append(listOf(file, "producers"), listOf(change, "producers")...)
+}
+
+// keepNewestProducers follows the last call of appendProducers. An entry without runs deletes.
+func keepNewestProducers(file Table) {
+	type key struct {
+		topic             string
+		queueID, producer int64
+	}
+	keyOf := func(entry any) key {
+		e := asTable(entry)
+		return key{textOf(e, "topic"), number(e, "queueId"), number(e, "producer")}
+	}
+	last := map[key]int{} // has the index of the newest entry with each key
+	all := listOf(file, "producers")
+	for i, entry := range all {
+		last[keyOf(entry)] = i
+	}
+	kept := []any{}
+	for i, entry := range all {
+		if last[keyOf(entry)] == i && len(listOf(asTable(entry), "runs")) > 0 {
+			kept = append(kept, entry)
+		}
+	}
+	file["producers"] = kept
 }
 
 // mergeTables replaces entries in the tables of a file, and its other fields.

@@ -25,6 +25,12 @@ func TestStateIncludesTheJournalOfATable(t *testing.T) {
 			`{"offsetTable":{"a@g":{0:5},"c@g":{0:1}},"stateLogOffset":9}`,
 		},
 		"agreed.json": {`{"topic/a":{"hash":1}}`, `{"topic/a":{},"topic/b":{"hash":3}}`, `{"topic/b":{"hash":3}}`},
+		"learnt.json": {`{"set":{"a":"1","b":"2"}}`, `{"removed":["a"],"set":{"c":""}}`, `{"set":{"b":"2","c":""}}`},
+		"producers.json": {
+			`{"producers":[{"producer":1,"runs":[{"count":1}]},{"producer":2,"runs":[{"count":1}]},{"producer":3,"runs":[{"count":1}]}]}`,
+			`{"producers":[{"producer":1},{"producer":2,"runs":[{"count":2}]}]}`,
+			`{"producers":[{"producer":3,"runs":[{"count":1}]},{"producer":2,"runs":[{"count":2}]}]}`,
+		},
 		"tiered.json": {
 			`{"place":"p","number":2,"topics":[{"name":"a"},{"name":"b","objects":[{"number":1},{"number":2}]}]}`,
 			`{"place":"p","number":3,"topics":[{"name":"a","deleted":true},{"name":"b","expired":1,"last":7,"ends":[{"queue":0}],"objects":[{"number":3}]}]}`,

@@ -8,6 +8,9 @@
 // a new master matches its log, even if that log ends inside a batch. The file and the copy for slaves keep what the
 // table knows about messages that have left the log. A start adds the messages that the file lacks.
 //
+// The file is saved by its changes, in a journal, once the upgrade to data format 11 is finished (file.go). The table is
+// no statemap.Map, because each sequenced message changes an entry in place, and it has no state records.
+//
 // The table describes only readable messages. So a master judges a batch only when all earlier batches of its producer
 // for that queue are readable, or have failed (send.go).
 //

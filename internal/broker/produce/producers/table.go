@@ -12,6 +12,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/background"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -36,6 +39,7 @@ const (
 type Log interface {
 	LogEnd() int64
 	Released() int64
+	Sync() error
 	Outcome(physicalOffset int64) (store.Status, error)
 	Read(dst []byte, r *store.ReadRequest) ([]byte, store.ReadResult)
 }
@@ -51,6 +55,7 @@ type Deps struct {
 	Logger   *slog.Logger
 	FS       vfs.FS
 	Path     string
+	Format   *dataformat.Gate
 	Log      Log
 	Recorder Recorder
 	Clock    store.Clock
@@ -58,14 +63,19 @@ type Deps struct {
 
 // Table holds the newest numbers of each producer in each queue. Its methods may be called concurrently.
 type Table struct {
-	d      Deps
-	saving vsync.Mutex // is held while the file is written
+	d       Deps
+	file    *statefile.Table
+	saving  vsync.Mutex   // is held while changes are collected and written, so that they keep their order
+	changed chan struct{} // has an element after the first change that the file lacks
 
 	mu      vsync.Mutex
 	entries map[key]*entry // is nil before Open
 	recent  *entry         // has got the last message, or is nil; it saves the lookups for the rest of a batch
-	changed bool           // is true if the file lacks a change
-	crowded faultlog.Fault
+	// unsaved has the entries whose changes the file lacks. A forgotten entry precedes a new one with the same key.
+	unsaved []*entry
+	// replaced is true if the file lacks changes that unsaved does not list.
+	replaced bool
+	crowded  faultlog.Fault
 	// appending has the producers and queues for which a master waits for the result of an append.
 	appending map[key]bool
 	// unsettled is the physical offset below which the log may have sequenced messages that are not readable yet.
@@ -85,7 +95,9 @@ type entry struct {
 	Producer int64  `json:"producer"`
 	Epoch    int16  `json:"epoch"`
 	Stored   int64  `json:"stored"` // is the store time of the newest message, in Unix milliseconds
-	Runs     []run  `json:"runs"`   // has the newest run last, and is never empty
+	Runs     []run  `json:"runs"`   // has the newest run last, and is empty only if the entry is forgotten
+
+	listed bool // is true while the entry is in Table.unsaved
 }
 
 // run is a series of messages whose numbers and queue offsets both follow each other.
@@ -103,7 +115,18 @@ func (e *entry) key() key { return key{e.Topic, e.QueueID, e.Producer} }
 func (e *entry) newest() *run { return &e.Runs[len(e.Runs)-1] }
 
 // New returns a table that ignores all messages until Open is called.
-func New(d Deps) *Table { return &Table{d: d, appending: map[key]bool{}} }
+func New(d Deps) *Table {
+	t := &Table{d: d, changed: make(chan struct{}, 1), appending: map[key]bool{}}
+	t.file = statefile.NewTable(statefile.TableOptions{
+		FS:     journalPolicy{d.FS, t},
+		Path:   d.Path,
+		Logger: d.Logger,
+		Encode: t.writeFile,
+		// After a power cut, the table would have to forget each run that reaches beyond the end of the log.
+		BeforeSave: d.Log.Sync,
+	})
+	return t
+}
 
 // Arrived adds a message that has become readable. For a message that is not sequenced, it only tests one bit.
 func (t *Table) Arrived(a store.Arrival) {
@@ -148,7 +171,21 @@ func (t *Table) Add(r *message.Record) {
 	default:
 		e.Runs = append(slices.Delete(e.Runs, 0, max(len(e.Runs)-maxRuns+1, 0)), runOf(id, r))
 	}
-	e.Stored, t.changed = r.StoreTimestamp, true
+	e.Stored = r.StoreTimestamp
+	t.changedLocked(e)
+}
+
+// changedLocked notes that the file lacks a change of an entry.
+func (t *Table) changedLocked(e *entry) {
+	if e.listed || t.replaced {
+		return
+	}
+	if len(t.unsaved) == 0 {
+		background.Notify(t.changed)
+	}
+	e.listed = true
+	t.unsaved = append(t.unsaved, e)
+	t.replaced = len(t.unsaved) > MaxEntries // This limits the memory of forgotten entries.
 }
 
 func runOf(id sequence.ID, r *message.Record) run {
@@ -162,7 +199,7 @@ func (t *Table) beginLocked(k key, id sequence.ID, r *message.Record) {
 	if t.entries == nil || isCopy {
 		return
 	}
-	t.entries[k] = &entry{
+	e := &entry{
 		Topic:    k.topic,
 		QueueID:  k.queueID,
 		Producer: k.producer,
@@ -170,7 +207,8 @@ func (t *Table) beginLocked(k key, id sequence.ID, r *message.Record) {
 		Stored:   r.StoreTimestamp,
 		Runs:     []run{runOf(id, r)},
 	}
-	t.changed = true
+	t.entries[k] = e
+	t.changedLocked(e)
 	t.limitLocked()
 }
 
@@ -180,8 +218,11 @@ func (t *Table) limitLocked() {
 		return
 	}
 	all := slices.SortedFunc(maps.Values(t.entries), byAge)
-	kept := all[len(all)-MaxEntries*9/10]
-	t.forgetLocked(func(e *entry) bool { return byAge(e, kept) < 0 })
+	excess := len(all) - MaxEntries*9/10
+	kept := all[excess]
+	for _, e := range all[:excess] {
+		t.forgetLocked(e)
+	}
 	t.crowded.Failed(t.d.Logger, slog.LevelWarn, "idle idempotent producers are forgotten early, because there are too many: "+
 		"let applications keep their producers", "limit", MaxEntries, "idle_since", time.UnixMilli(kept.Stored))
 }
@@ -189,23 +230,28 @@ func (t *Table) limitLocked() {
 // byAge orders entries by their newest messages. No two entries are equal.
 func byAge(a, b *entry) int { return cmp.Compare(a.newest().Last, b.newest().Last) }
 
-// forgetLocked removes the entries for which gone returns true.
-func (t *Table) forgetLocked(gone func(*entry) bool) {
-	before := len(t.entries)
-	maps.DeleteFunc(t.entries, func(_ key, e *entry) bool { return gone(e) })
+// forgetLocked removes an entry.
+func (t *Table) forgetLocked(e *entry) {
+	delete(t.entries, e.key())
+	e.Runs = nil
 	t.recent = nil
-	t.changed = t.changed || len(t.entries) < before
+	t.changedLocked(e)
 }
 
 // Cut forgets the runs that reach a physical offset, because other messages will follow there. It does not fail.
 func (t *Table) Cut(end int64) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.forgetLocked(func(e *entry) bool {
-		t.changed = t.changed || e.newest().Last >= end
+	for _, e := range t.entries {
+		if e.newest().Last < end {
+			continue
+		}
 		e.Runs = slices.DeleteFunc(e.Runs, func(r run) bool { return r.Last >= end })
-		return len(e.Runs) == 0
-	})
+		t.changedLocked(e)
+		if len(e.Runs) == 0 {
+			t.forgetLocked(e)
+		}
+	}
 	return nil
 }
 

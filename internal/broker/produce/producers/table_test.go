@@ -4,13 +4,19 @@
 package producers
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"log/slog"
 	"math"
+	"os"
+	"reflect"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -19,11 +25,14 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/sequence"
 )
 
+const path = "/config/producers.json"
+
 // queue is a log with one queue, in which the physical offset of a record is its queue offset.
 type queue struct {
 	*Table
 	t        *testing.T
 	disk     *faultfs.Disk
+	format   *dataformat.Gate
 	now      time.Time
 	records  []message.Record
 	unseen   int64 // is the number of records at the end that are not readable yet
@@ -41,8 +50,19 @@ func newQueue(t *testing.T) *queue {
 
 func (q *queue) open() {
 	clock := store.ClockOf(func() time.Time { return q.now })
-	q.Table = New(Deps{Logger: slog.New(slog.DiscardHandler), FS: q.disk, Path: "/config/producers.json", Log: q, Recorder: q, Clock: clock})
+	if q.format == nil {
+		q.finish(dataformat.Current)
+	}
+	q.Table = New(Deps{Logger: slog.New(slog.DiscardHandler), FS: q.disk, Path: path, Format: q.format, Log: q, Recorder: q, Clock: clock})
 	q.must(q.Open())
+}
+
+// finish sets the format to which the upgrade is finished at the next open.
+func (q *queue) finish(format int) {
+	var err error
+	q.format, err = dataformat.Open(dataformat.Options{FS: q.disk, Root: "/"})
+	q.must(err)
+	q.format.Finish(format)
 }
 
 func (q *queue) must(err error) {
@@ -55,6 +75,7 @@ func (q *queue) must(err error) {
 func (q *queue) LogEnd() int64                       { return int64(len(q.records)) }
 func (q *queue) Released() int64                     { return q.LogEnd() - q.unseen }
 func (q *queue) Outcome(int64) (store.Status, error) { return store.OK, nil }
+func (q *queue) Sync() error                         { return nil }
 func (q *queue) Replayed() bool                      { return true }
 func (q *queue) StartRecording() error               { return nil }
 
@@ -213,6 +234,120 @@ func TestCopyKeepsNewerEntriesWithinTheLimit(t *testing.T) {
 	slave.want(numbered(2).with(mayOvertake), Repeat{}, nil)
 	if got, want := len(slave.entries), MaxEntries*9/10+1; got != want || len(master.entries) != want {
 		t.Errorf("the slave has %d entries, and the master %d; want %d", got, len(master.entries), want)
+	}
+}
+
+// fill stores a message of each of many producers, so that the file is large enough for a journal.
+func (q *queue) fill() {
+	for i := range int64(2000) {
+		q.store(sequence.ID{Producer: 100 + i}, 1)
+	}
+	q.must(q.Flush())
+}
+
+func (q *queue) size(name string) int64 {
+	info, err := q.disk.Stat(name)
+	if err != nil {
+		return 0
+	}
+	return info.Size()
+}
+
+func TestOnlyChangesAreSaved(t *testing.T) {
+	q := newQueue(t)
+	q.store(numbered(0).First, 1)
+	q.store(sequence.ID{Producer: 8}, 1)
+	q.now = q.now.Add(Lifetime)
+	q.fill()
+	snapshot := q.size(path)
+
+	// One entry grows, one expires, and one is cut off and begins again.
+	q.now = q.now.Add(time.Second)
+	q.store(numbered(1).First, 1)
+	q.store(sequence.ID{Producer: 9, Number: 5}, 1)
+	q.must(q.Flush())
+	q.records = q.records[:len(q.records)-1]
+	q.must(q.Cut(q.LogEnd()))
+	q.store(sequence.ID{Producer: 9}, 1)
+	q.must(q.Flush())
+	if journal := q.size(path + ".journal"); q.size(path) != snapshot || journal == 0 || journal > 1000 {
+		t.Errorf("the file has grown from %d to %d bytes, and the journal has %d", snapshot, q.size(path), journal)
+	}
+
+	want := q.entries
+	q.disk = q.disk.AfterPowerCut(1)
+	q.open()
+	if !reflect.DeepEqual(q.entries, want) || len(want) != 2002 {
+		t.Errorf("the journal brings %d entries, which differ from the %d before the crash", len(q.entries), len(want))
+	}
+	q.must(q.Close())
+	q.open()
+	if q.size(path+".journal") > 0 || !reflect.DeepEqual(q.entries, want) {
+		t.Errorf("after a stop, the journal has %d bytes, and the file %d entries", q.size(path+".journal"), len(q.entries))
+	}
+}
+
+func TestFileIsWholeUntilTheUpgradeIsFinished(t *testing.T) {
+	q := newQueue(t)
+	q.finish(dataformat.V10)
+	q.open()
+	q.fill()
+	for number, wantJournal := range []bool{false, true} {
+		snapshot := q.size(path)
+		q.store(sequence.ID{Producer: int64(number)}, 1)
+		q.must(q.Flush())
+		if journal := q.size(path+".journal") > 0; journal != wantJournal || (q.size(path) == snapshot) != wantJournal {
+			t.Errorf("finished: %t, journal: %t, and the file has grown from %d to %d bytes", wantJournal, journal, snapshot, q.size(path))
+		}
+		q.format.Finish(dataformat.V11)
+	}
+}
+
+func TestMasterSavesWithoutTheConsumerOffsets(t *testing.T) {
+	q := newQueue(t)
+	synctest.Test(t, func(t *testing.T) {
+		q.open()
+		master := q.Table
+		go func() { _ = master.Run(t.Context()) }()
+		q.store(numbered(0).First, 1)
+		time.Sleep(saveDelay)
+		synctest.Wait()
+		q.open()
+		q.want(numbered(0), Repeat{Count: 1}, nil)
+	})
+}
+
+func TestMessagesThatArriveDuringASaveAreSaved(t *testing.T) {
+	q := newQueue(t)
+	q.fill()
+	var arriving sync.WaitGroup
+	arriving.Go(func() {
+		for i := range int64(6000) {
+			q.store(sequence.ID{Producer: 100 + i%3000, Number: int32(1 + i/3000)}, 1)
+		}
+	})
+	for range 10 {
+		q.must(q.Close())
+	}
+	arriving.Wait()
+	q.must(q.Flush())
+	want := q.entries
+	q.open()
+	if !reflect.DeepEqual(q.entries, want) {
+		t.Errorf("the files have %d entries, which differ from the %d in memory", len(q.entries), len(want))
+	}
+}
+
+// The README of statemap's testdata says how the file was made.
+func TestFileOfAnEarlierRelease(t *testing.T) {
+	q := newQueue(t)
+	golden, err := os.ReadFile("../../state/statemap/testdata/1.5.0/producers.json")
+	q.must(err)
+	q.must(vfs.WriteFile(q.disk, path, golden))
+	q.records = make([]message.Record, 1<<15)
+	q.open()
+	if page, _ := q.Page(""); !bytes.Equal(page, golden) || !bytes.Equal(q.File(), golden) {
+		t.Errorf("the page is %s and the file %s, want %s", page, q.File(), golden)
 	}
 }
 
