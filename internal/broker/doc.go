@@ -30,7 +30,7 @@
 //	  |
 //	deferred      delay, timer, transaction, redelivery, relocate
 //	  |
-//	table         topic, group, offset, retry, stats, nametable, versioned, smalltable
+//	table         topic, group, offset, retry, stats, nametable, versioned
 //	  |
 //	background    tasks that end when the broker stops
 //

@@ -9,7 +9,6 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -31,7 +30,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/rollout"
 	"github.com/goddard-mq/goddard/internal/broker/consume/subgroup"
 	"github.com/goddard-mq/goddard/internal/broker/state"
-	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
@@ -173,7 +171,7 @@ func (b *Broker) fetchRoute(ctx context.Context, topic string) (*protocol.TopicR
 
 // createPermits creates the rules that decide what pulls and pops may get.
 func (b *Broker) createPermits(_ context.Context, d *Deps) error {
-	memory := rollout.OpenMemory(d.FS, filepath.Join(b.cfg.Load().Store.Root, "config", rollout.FileName), b.log)
+	memory := rollout.OpenMemory(b.mapDeps(d))
 	rollouts := rollout.New(rollout.Deps{
 		Logger:  b.log,
 		Groups:  b.groups,
@@ -189,15 +187,7 @@ func (b *Broker) createPermits(_ context.Context, d *Deps) error {
 		PropertyLimit: func() int { return b.cfg.Load().Store.PropertyLimit() },
 		DeadLetter:    b.metrics.DeadLetters.Inc,
 	})
-	b.state.Add(state.Component{
-		Name:    "filters of rolling deployments",
-		Kind:    statelog.Rollouts.Name,
-		Apply:   memory.Apply,
-		Page:    memory.Page,
-		Restore: memory.Restore,
-		Lead:    memory.Lead,
-		Run:     func(ctx context.Context) error { return memory.Run(ctx, rollouts, b.state.Term()) },
-	})
+	b.state.Add(memory.Component(rollouts))
 	b.permits = &permit.Rules{
 		Store:    b.store,
 		Rates:    b.rates,
@@ -361,7 +351,6 @@ func (b *Broker) openSubgroups(_ context.Context, d *Deps) (err error) {
 		State:       b.state,
 		Store:       b.store,
 		GroupExists: b.groups.Exists,
-		Refusal:     b.refusal,
 	})
 	return err
 }

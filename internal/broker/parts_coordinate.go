@@ -8,7 +8,6 @@ package broker
 import (
 	"context"
 	"errors"
-	"path/filepath"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/consume/coordinate"
@@ -25,9 +24,7 @@ import (
 func (b *Broker) createCoordinator(_ context.Context, d *Deps) error {
 	id := b.cfg.Load().Identity
 	h := &clients.CoordinatedHandler{State: b.state, Background: b.background}
-	log := coordinatedLog{b}
-	storage := coordinate.Storage{Logger: b.log, FS: d.FS, Dir: filepath.Join(b.cfg.Load().Store.Root, "config"), Log: log}
-	saved, notes := coordinate.OpenSaved(storage), coordinate.OpenNotes(storage)
+	saved, notes := coordinate.OpenSaved(b.mapDeps(d)), coordinate.OpenNotes(b.mapDeps(d))
 	locator := &coordinator.Locator{Cluster: id.Cluster, Fetch: func(ctx context.Context) (*protocol.ClusterInfo, error) {
 		resp, err := response.Check(b.nameServers.Call(ctx, &remoting.Command{Code: protocol.GetBrokerClusterInfo}))
 		if err != nil {
@@ -41,7 +38,7 @@ func (b *Broker) createCoordinator(_ context.Context, d *Deps) error {
 		Background: b.background,
 		Broker:     id.Name,
 		Masters:    locator.Masters,
-		Refusal:    log.refusal,
+		Refusal:    b.coordinatorRefusal,
 		Listed:     func(group string) bool { return b.members.Consumers(group) != nil },
 		Peers:      coordinatedPeers{b},
 		Saved:      saved,
@@ -50,7 +47,7 @@ func (b *Broker) createCoordinator(_ context.Context, d *Deps) error {
 		Groups:   b.groups,
 		Members:  b.members,
 		HasQuota: b.rates.Limits,
-		Ready:    log.refusal,
+		Ready:    b.coordinatorRefusal,
 		HasLanes: func(group string) bool {
 			family, _ := b.canary.Divider().Of(group)
 			return family != nil && len(family.Lanes) > 0
@@ -92,45 +89,18 @@ func (b *Broker) createCoordinator(_ context.Context, d *Deps) error {
 	return nil
 }
 
-// coordinatedLog implements coordinate.Log.
-type coordinatedLog struct{ b *Broker }
-
-// refusal returns why the broker serves no coordinated group now, or nil.
-func (l coordinatedLog) refusal() error {
-	if refusal := l.b.refusal(); refusal != nil {
+// coordinatorRefusal returns why the broker serves no coordinated group now, or nil.
+func (b *Broker) coordinatorRefusal() error {
+	if refusal := b.refusal(); refusal != nil {
 		return protocol.Errorf(protocol.ServiceNotAvailable, "%s", refusal.Remark)
 	}
-	if !l.b.role.Leads() {
+	if !b.role.Leads() {
 		return role.ErrFollower
 	}
-	if l.b.format.Finished() < dataformat.Full {
+	if b.format.Finished() < dataformat.Full {
 		return protocol.Errorf(protocol.ServiceNotAvailable, "%v", dataformat.ErrNotFinished)
 	}
 	return nil
-}
-
-func (l coordinatedLog) Finished() bool { return l.b.format.Finished() >= dataformat.V10 }
-
-func (l coordinatedLog) Start() error {
-	if err := l.refusal(); err != nil {
-		return err
-	}
-	if err := l.b.format.Require(dataformat.V10); err != nil {
-		return err
-	}
-	return l.b.state.StartRecording()
-}
-
-func (l coordinatedLog) Record(kind string, change []byte) {
-	if l.b.format.Allows(dataformat.V10) && l.refusal() == nil {
-		l.b.state.Record(kind, change)
-	}
-}
-
-func (l coordinatedLog) Wait() error {
-	done := make(chan error, 1)
-	l.b.state.WhenCommitted(func(err error) { done <- err })
-	return <-done
 }
 
 // coordinatedPeers implements coordinate.Peers.

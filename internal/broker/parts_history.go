@@ -13,27 +13,18 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/handler/admin"
 	"github.com/goddard-mq/goddard/internal/broker/state/history"
 	"github.com/goddard-mq/goddard/internal/broker/state/learnt"
+	"github.com/goddard-mq/goddard/internal/broker/state/statemap"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-func (b *Broker) openLearnt(_ context.Context, d *Deps) error {
-	b.learnt = learnt.Open(learnt.Deps{
-		Logger:  b.log,
-		FS:      d.FS,
-		Dir:     filepath.Join(b.cfg.Load().Store.Root, "config"),
-		Format:  b.format,
-		State:   b.state,
-		Refusal: b.recordRefusal,
-	})
-	return nil
+// mapDeps returns the dependencies of the replicated maps.
+func (b *Broker) mapDeps(d *Deps) statemap.Deps {
+	return statemap.Deps{Logger: b.log, FS: d.FS, Dir: filepath.Join(b.cfg.Load().Store.Root, "config"), Term: b.state.Term()}
 }
 
-// recordRefusal returns why the broker must not write a state record that it can do without, or nil.
-func (b *Broker) recordRefusal() *protocol.Error {
-	if b.background.Ending().Err() != nil || !b.role.Leads() {
-		return protocol.Errorf(protocol.ServiceNotAvailable, "this broker is not the master of its group, or is being stopped")
-	}
-	return b.refusal()
+func (b *Broker) openLearnt(_ context.Context, d *Deps) error {
+	b.learnt = learnt.Open(b.mapDeps(d), b.state)
+	return nil
 }
 
 // openHistory opens the history of consumer groups. It must follow the steps whose components correct offsets when the

@@ -9,7 +9,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -151,12 +150,11 @@ func (d *Deps) originalValues(keys []string) (values []config.KV, err error) {
 // openAgreements adds the replicated table whose task compares the topics and groups of a master with the metadata.
 func (b *Broker) openAgreements(_ context.Context, d *Deps) error {
 	cfg := b.cfg.Load()
-	const file = "agreed.json"
-	agreed := metasync.OpenAgreements(d.FS, filepath.Join(cfg.Store.Root, "config", file), b.log, b.state.AllowJournal)
+	agreed := metasync.OpenAgreements(b.mapDeps(d), b.state.AllowJournal)
 	messages := metasyncLog{b.store, b.state}
 	b.sharing.Master = metasync.NewMaster(metasync.Deps{
 		Logger: b.log, Store: d.Metadata, Cluster: cfg.Identity.Cluster, Group: cfg.Identity.Name, Controlled: cfg.Replication.Controller,
-		Topics: b.topics, Groups: b.groups, Agreements: agreed, Log: messages, Record: b.state.OptionalRecorder(metasync.Kind), Import: b.sharing.Settings.Import,
+		Topics: b.topics, Groups: b.groups, Agreements: agreed, Log: messages, Import: b.sharing.Settings.Import,
 		Admit: b.limits.Admit,
 		Save: func() error {
 			if !b.state.Replayed() {
@@ -170,15 +168,10 @@ func (b *Broker) openAgreements(_ context.Context, d *Deps) error {
 		RemoveTopics: func(names []string) error { return b.newRemovals().RemoveTopics(names...) },
 		RemoveGroup:  func(name string, offsets bool) error { return b.newRemovals().RemoveGroup(name, offsets) },
 	})
-	b.state.Add(state.Component{
-		Name: "agreements with the controllers", Files: []string{file}, Journaled: true, Close: agreed.Close,
-		Backup: func(to *state.Backup) {
-			if content := agreed.File(); content != nil {
-				to.Files[file] = content
-			}
-		},
-		Kind: metasync.Kind, Apply: agreed.Apply, Page: agreed.Page, Restore: agreed.Restore, Flush: agreed.Flush, Lead: b.sharing.Master.Lead, Run: b.sharing.Master.Run,
-	}, b.inherited.Component())
+	c := agreed.Component()
+	c.Lead = b.sharing.Master.Lead
+	c.Run = b.sharing.Master.Run
+	b.state.Add(c, b.inherited.Component())
 	return nil
 }
 

@@ -235,7 +235,6 @@ func (b *Broker) openPurges(_ context.Context, d *Deps) (err error) {
 		Retries: b.retries,
 		Pop:     b.pop,
 		Readers: b.readers,
-		Refusal: b.refusal,
 	})
 	return err
 }

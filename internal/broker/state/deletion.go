@@ -26,6 +26,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/state/deletions"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/versioned"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
@@ -40,7 +41,7 @@ func (s *State) deletionComponent() Component {
 	t := deletions.New(versioned.File{FS: s.d.FS, Path: filepath.Join(s.d.Dir, file), Logger: s.log, Content: "deletions"})
 	s.deletions, s.resume = t, make(chan struct{}, 1)
 	return Component{
-		Name: "deletions", Kind: deletions.Kind, Apply: s.applyDeletion, Page: t.Page, Restore: t.Restore,
+		Name: "deletions", Kind: statelog.Deletion.Name, Apply: s.applyDeletion, Page: t.Page, Restore: t.Restore,
 		Files: []string{file}, Journaled: true, SavedAtOnce: true, Flush: t.Flush, Close: t.Close, Run: s.runDeletions, Dependents: s.unfinishedDependents,
 		Open: func() error {
 			err := t.Load()
@@ -195,7 +196,7 @@ func (s *State) recordDeletion(c deletions.Change) error {
 	if err := inOrder(func() error { return s.deletions.Apply(c) }, s.deletions.Flush); err != nil {
 		return fmt.Errorf("record the deletion: %w", err)
 	}
-	s.OptionalRecorder(deletions.Kind)(versioned.Encode(c))
+	s.term.Write(statelog.Deletion, versioned.Encode(c))
 	s.store.Commit()
 	return nil
 }

@@ -48,7 +48,7 @@
 //
 // To add a component, declare the kind of its records in package statelog, fill in a Component, and pass it to State.Add.
 // Copies, backups and the other operations of State then include it automatically. Write a test case in
-// test/servers/contract. Package smalltable has the callbacks for a table that is saved as a whole.
+// test/servers/contract. Package statemap has all callbacks for a map or a single value.
 //
 // The questions below are the contract between a component and this package. Use them as a checklist. The type
 // Component has six sections of optional fields, in the same order as these six lists. Each section documents the

@@ -20,19 +20,6 @@ import (
 // Term returns the only way to write state records. It refuses them until Lead.
 func (s *State) Term() *statelog.Term { return s.term }
 
-// Record writes a record of a kind without rules. Use Term instead.
-func (s *State) Record(kind string, change []byte) { s.RecordAndWait(kind, change) }
-
-// RecordAndWait is like Record, and returns statelog.Pending.Wait.
-func (s *State) RecordAndWait(kind string, change []byte) (wait func() error) {
-	return s.term.Write(&statelog.Kind{Name: kind, BehindFence: true}, change).Wait
-}
-
-// OptionalRecorder returns a function like Record that writes inside marks.
-func (s *State) OptionalRecorder(kind string) func(change []byte) {
-	return s.term.Writer(&statelog.Kind{Name: kind, Marked: true, BehindFence: true})
-}
-
 // Recording reports whether changes are written to the log. A master starts to write them when a slave asks for the
 // tables, or when StartRecording is called. A slave that becomes the master writes them from the beginning.
 func (s *State) Recording() bool { return s.recorder.On() }

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/broker/replica/metasync"
 	"github.com/goddard-mq/goddard/internal/broker/state/learnt"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -93,7 +93,7 @@ func broadcastPull(s *subject, client string, offset int) (next string) {
 }
 
 func readsInOrder(s *subject) string {
-	return s.mentions(string(learnt.ReadsInOrder)+"@"+s.name+"@", protocol.GetState, fields{"table": learnt.RecordKind})
+	return s.mentions(string(learnt.ReadsInOrder)+"@"+s.name+"@", protocol.GetState, fields{"table": statelog.Learnt.Name})
 }
 
 var cases = []tableCase{{
@@ -280,7 +280,9 @@ var cases = []tableCase{{
 }, {
 	table:  "agreements with the controllers",
 	change: func(s *subject) { s.setTopic(2, "") },
-	kept:   shows("true", func(s *subject) string { return s.mentions(s.name, protocol.GetState, fields{"table": metasync.Kind}) }),
+	kept: shows("true", func(s *subject) string {
+		return s.mentions(s.name, protocol.GetState, fields{"table": statelog.Agreed.Name})
+	}),
 	except: map[trait]string{single: "it has no controllers", deletes: "the new topic has an agreement, too: see TestLateDeletion"},
 }, {
 	table:  "finished upgrades",

@@ -41,7 +41,7 @@ type fixture struct {
 
 func run(t *testing.T, test func(*testing.T, *fixture)) {
 	virtual.Test(t, func(t *testing.T) {
-		f := &fixture{t: t, disk: faultfs.NewDisk(), log: new(testLog), masters: coordinator.Masters{"a": "a0"}}
+		f := &fixture{t: t, disk: faultfs.NewDisk(), log: newLog(t, nil), masters: coordinator.Masters{"a": "a0"}}
 		f.open()
 		defer func() { f.tasks.Stop() }()
 		test(t, f)

@@ -8,14 +8,15 @@ import (
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/state/statemap"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Notes holds the texts that clients have committed with their offsets. All methods may be called concurrently.
 type Notes struct {
-	table *statemap.Map[note] // by noteKey
-	log   Log
+	table statemap.Map[note] // by noteKey
+	term  *statelog.Term
 }
 
 // note is valid only while the group has its offset, which other clients and tools can change too.
@@ -30,9 +31,17 @@ func noteKey(group string, at *protocol.GroupOffset) string {
 }
 
 // OpenNotes reads the notes from their file.
-func OpenNotes(s Storage) *Notes {
+func OpenNotes(d statemap.Deps) *Notes {
+	spec := statemap.Spec{
+		Name:         "notes of offsets",
+		Kind:         statelog.OffsetNotes,
+		File:         "offsetNotes.json",
+		AfterUpgrade: true,
+		MaxBytes:     maxNoteBytes,
+		Evicts:       true,
+	}
 	size := func(n *note) int { return len(n.Text) }
-	return &Notes{table: openTable(s, "notes of offsets", "offsetNotes", size), log: s.Log}
+	return &Notes{table: statemap.OpenOptional(d, statemap.Options[note]{Spec: spec, Size: size}), term: d.Term}
 }
 
 // Component returns the notes as a part of the broker's state.
@@ -57,34 +66,23 @@ func (n *Notes) Component() state.Component {
 // set replaces the notes of committed offsets. Beyond maxNoteBytes, it drops others. It may block.
 func (n *Notes) set(group string, committed []protocol.GroupOffset) {
 	t := n.table
-	c := statemap.Change[note]{Set: map[string]*note{}}
+	c := statemap.Change[note]{}
 	for i := range committed {
 		at := &committed[i]
 		key, now := noteKey(group, at), note{at.Offset, at.Note}
 		switch old := t.Get(key); {
 		case now.Text == "" && old != nil:
-			c.Removed = append(c.Removed, key)
+			c[key] = nil
 		case now.Text != "" && (old == nil || *old != now):
-			c.Set[key] = &now
+			c[key] = &now
 		}
 	}
-	if len(c.Removed) == 0 && len(c.Set) == 0 {
+	if len(c) == 0 {
 		return
 	}
-	_ = n.log.Start() // Without records, the notes last as long as this master.
-	t.Change(c)
-	var dropped statemap.Change[note]
-	excess := t.Bytes() - maxNoteBytes
-	for key, other := range t.Each {
-		if excess <= 0 {
-			break
-		}
-		if c.Set[key] == nil {
-			excess -= t.BytesOf(key, other)
-			dropped.Removed = append(dropped.Removed, key)
-		}
-	}
-	t.Change(dropped)
+	// Without records, the notes last as long as this master.
+	_ = n.term.Prepare(statelog.OffsetNotes)
+	_, _ = t.Change(c)
 }
 
 // get returns the text that was committed with an offset, or "".

@@ -68,7 +68,7 @@ func (c *Coordinator) resume(name string) error {
 	if err := c.responsible(name); err != nil {
 		return err
 	}
-	if c.Has(name) || !c.d.Saved.log.Finished() {
+	if c.Has(name) || !c.d.Saved.durable() {
 		return nil
 	}
 	saved, err := c.savedElsewhere(name)
@@ -76,7 +76,7 @@ func (c *Coordinator) resume(name string) error {
 		return err
 	}
 	if later(saved, c.d.Saved.table.Get(name)).Version > 0 {
-		_ = c.d.Saved.log.Start() // The group also works without records.
+		_ = c.d.Saved.prepare() // The group also works without records.
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -14,32 +14,38 @@ import (
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
+	"github.com/goddard-mq/goddard/internal/broker/state/statemap"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/routing/coordinator"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual/testterm"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// testLog collects state records.
+// testLog collects the state records of a master.
 type testLog struct {
-	unfinished bool
-	mu         sync.Mutex
-	records    [][]byte
+	term    *statelog.Term
+	mu      sync.Mutex
+	records [][]byte
 }
 
-func (l *testLog) Finished() bool { return !l.unfinished }
-func (l *testLog) Start() error   { return nil }
-func (l *testLog) Wait() error    { return nil }
-
-func (l *testLog) Record(_ string, change []byte) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.records = append(l.records, change)
+// newLog returns the log of a master. If format is nil, the upgrade is finished.
+func newLog(t *testing.T, format *dataformat.Gate) *testLog {
+	l := new(testLog)
+	l.term = testterm.New(t, format, func(_ *statelog.Kind, change []byte) error {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.records = append(l.records, change)
+		return nil
+	}).Term
+	return l
 }
 
-func storageOn(disk *faultfs.Disk, log Log) Storage {
+func storageOn(disk *faultfs.Disk, log *testLog) statemap.Deps {
 	_ = vfs.CreateDir(disk, "/config") // A test that needs it fails later.
-	return Storage{Logger: slog.New(slog.DiscardHandler), FS: disk, Dir: "/config", Log: log}
+	return statemap.Deps{Logger: slog.New(slog.DiscardHandler), FS: disk, Dir: "/config", Term: log.term}
 }
 
 // restart replaces the coordinator with one that has only the file.
@@ -169,7 +175,11 @@ func TestInvalidSavedMembersAreDropped(t *testing.T) {
 
 func TestNothingIsSavedBeforeTheUpgradeIsFinished(t *testing.T) {
 	run(t, func(t *testing.T, f *fixture) {
-		f.log.unfinished = true
+		format, err := dataformat.Open(dataformat.Options{FS: faultfs.NewDisk(), Root: "/"})
+		f.want(nil, err)
+		format.Finish(dataformat.Full)
+		f.log = newLog(t, format)
+		f.restart()
 		f.want(nil, f.Leave(as(f.settle(request("", ""))[0])))
 		j := f.settle(request("", ""))[0]
 		f.restart()
@@ -182,7 +192,7 @@ func TestNothingIsSavedBeforeTheUpgradeIsFinished(t *testing.T) {
 
 func TestFullMasterSavesOnlyTheEndsOfGroups(t *testing.T) {
 	t.Parallel()
-	s := OpenSaved(storageOn(faultfs.NewDisk(), new(testLog)))
+	s := OpenSaved(storageOn(faultfs.NewDisk(), newLog(t, nil)))
 	s.put("g", &protocol.SavedGroup{Version: 1, Members: []protocol.SavedMember{{Joined: request("", "")}}})
 	large := request("", "")
 	large.Topics = make([]string, maxSavedBytes/nameBytes)
@@ -197,7 +207,7 @@ func TestFullMasterSavesOnlyTheEndsOfGroups(t *testing.T) {
 
 func TestNotesAreLimitedAndCopied(t *testing.T) {
 	t.Parallel()
-	n := OpenNotes(storageOn(faultfs.NewDisk(), new(testLog)))
+	n := OpenNotes(storageOn(faultfs.NewDisk(), newLog(t, nil)))
 	text := strings.Repeat("x", MaxNote)
 	for queue := range int32(maxNoteBytes/MaxNote + 10) {
 		at := protocol.GroupOffset{Topic: "t", QueueID: queue, Offset: 7, Note: text}
@@ -216,7 +226,7 @@ func TestNotesAreLimitedAndCopied(t *testing.T) {
 		page, after = n.Component().Page(after)
 		pages = append(pages, page)
 	}
-	slave := OpenNotes(storageOn(faultfs.NewDisk(), new(testLog)))
+	slave := OpenNotes(storageOn(faultfs.NewDisk(), newLog(t, nil)))
 	slave.set("other", []protocol.GroupOffset{{Topic: "t", Note: "outdated"}})
 	err := slave.Component().Restore(pages)
 	if err != nil || len(pages) < 2 || !maps.EqualFunc(slave.table.All(), n.table.All(), func(a, b *note) bool { return *a == *b }) {
@@ -226,7 +236,7 @@ func TestNotesAreLimitedAndCopied(t *testing.T) {
 
 func TestDeletionsRemoveOnlyTheirNotes(t *testing.T) {
 	t.Parallel()
-	n := OpenNotes(storageOn(faultfs.NewDisk(), new(testLog)))
+	n := OpenNotes(storageOn(faultfs.NewDisk(), newLog(t, nil)))
 	for _, group := range []string{"a", "ab", "b"} {
 		n.set(group, []protocol.GroupOffset{{Topic: "a", Note: "x"}, {Topic: "b", Note: "x"}})
 	}

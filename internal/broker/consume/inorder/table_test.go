@@ -8,10 +8,13 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/state/learnt"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
+	"github.com/goddard-mq/goddard/internal/broker/state/statemap"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual/brokerparts"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual/testterm"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -128,14 +131,8 @@ func TestBeforeTheUpgradeIsFinished(t *testing.T) {
 		format, err := dataformat.Open(dataformat.Options{FS: m.Disk, Root: "/old"})
 		m.Must(err)
 		format.Finish(dataformat.V10)
-		m.table.d.Learnt = learnt.Open(learnt.Deps{
-			Logger:  m.Logger,
-			FS:      m.Disk,
-			Dir:     "/old",
-			Format:  format,
-			State:   m.State,
-			Refusal: m.table.d.Refusal,
-		})
+		term := testterm.New(m.T, format, func(*statelog.Kind, []byte) error { return nil })
+		m.table.d.Learnt = learnt.Open(statemap.Deps{Logger: m.Logger, FS: m.Disk, Dir: "/old", Term: term.Term}, m.State)
 	}
 	run(t, "a new master presumes order until the group reads without it", func(m *master) {
 		upgrading(m)

@@ -282,7 +282,7 @@ func TestReadersAtOtherBrokerGroups(t *testing.T) {
 			peers: member("billing"),
 			arrange: func(m *master) {
 				toAll(m)
-				m.SubgroupRefusal = &protocol.Error{Code: protocol.SystemBusy}
+				m.State.Term().Fence(&protocol.Error{Code: protocol.SystemBusy})
 			},
 			want:      "map[]",
 			unsettled: true,

@@ -13,18 +13,14 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
+	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
-	"github.com/goddard-mq/goddard/internal/broker/table/smalltable"
-	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/broker/state/statemap"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
-	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 const (
-	// FileName is the name of the file of a Memory in the config directory.
-	FileName = "filterRollouts.json"
-
 	// returnTime is the time within which the members of a group find a new master. A client refreshes its routes every
 	// 30 s, and sends a heartbeat every 30 s.
 	returnTime = time.Minute
@@ -48,11 +44,11 @@ type storedFilters struct {
 // Memory stores the filters of the groups whose members differ. After a restart or a failover, these filters count for
 // returnTime as if their members were present. Otherwise the first member that returns would seem to be alone.
 //
-// Its methods are the callbacks of a state.Component. A lost file does not keep a broker from working, so errors of the
-// disk are only logged.
+// A lost file does not keep a broker from working, so errors of the disk are only logged.
 type Memory struct {
 	log     *slog.Logger
-	table   smalltable.Table[storedFilters, storedFilters]
+	term    *statelog.Term
+	table   statemap.Value[storedFilters]
 	unsaved faultlog.Fault
 	// begun signals that the filters of another group differ.
 	begun chan struct{}
@@ -65,40 +61,43 @@ type awaited struct {
 	until   time.Time
 }
 
-// OpenMemory reads the file at path, if it exists.
-func OpenMemory(fsys vfs.FS, path string, log *slog.Logger) *Memory {
-	const content = "the filters of rolling deployments"
-	m := &Memory{log: log, begun: make(chan struct{}, 1)}
-	m.table.FS = fsys
-	m.table.Path = path
-	m.table.Content = content
-	m.table.Encode = encode
-	m.table.Decode = func(b []byte) (storedFilters, error) { return smalltable.Decode[storedFilters](content, b) }
-	m.table.Merge = func(_ *storedFilters, all storedFilters) *storedFilters { return &all }
-	m.table.Replace = func(_ *storedFilters, pages []storedFilters) *storedFilters {
-		if len(pages) == 0 {
-			return new(storedFilters)
-		}
-		return &pages[0]
-	}
-	m.table.Same = func(saved, now *storedFilters) bool {
-		return saved != nil && slices.Equal(saved.Filters, now.Filters)
-	}
-	if err := m.table.Open(); err != nil {
-		log.Warn("the filters of rolling deployments cannot be read; the members report them again", "err", err)
-	}
+// OpenMemory reads the file, if it exists.
+func OpenMemory(d statemap.Deps) *Memory {
+	m := &Memory{log: d.Logger, term: d.Term, begun: make(chan struct{}, 1)}
+	spec := statemap.Spec{Name: "filters of rolling deployments", Kind: statelog.Rollouts, File: "filterRollouts.json"}
+	m.table = statemap.OpenOptionalValue[storedFilters](d, spec)
 	m.await()
 	return m
 }
 
-func encode(all *storedFilters) []byte { return javajson.Marshal(all, javajson.Bare) }
-
-// Lead begins to wait for the members that the last master had.
-func (m *Memory) Lead() error {
-	m.await()
-	return nil
+// Component returns the filters that s finds as a part of the broker's state. Each change is saved at once. The file
+// matters only for returnTime, so neither the inventory nor a backup has it.
+func (m *Memory) Component(s *Service) state.Component {
+	stored := m.table.Component()
+	return state.Component{
+		Name: stored.Name,
+		Kind: stored.Kind,
+		Page: stored.Page,
+		Apply: func(record []byte, physicalOffset int64) error {
+			defer m.save()
+			return stored.Apply(record, physicalOffset)
+		},
+		Restore: func(pages [][]byte) error {
+			defer m.save()
+			if len(pages) == 0 {
+				m.table.Store(nil)
+			}
+			return stored.Restore(pages)
+		},
+		Lead: func() error {
+			m.await()
+			return nil
+		},
+		Run: func(ctx context.Context) error { return m.run(ctx, s) },
+	}
 }
 
+// await begins to wait for the members that the last master had.
 func (m *Memory) await() {
 	a := &awaited{filters: map[subscription][]*protocol.SubscriptionData{}, until: time.Now().Add(returnTime)}
 	for _, f := range m.table.Load().Filters {
@@ -128,31 +127,16 @@ func (m *Memory) awaitedFilters(key subscription) []*protocol.SubscriptionData {
 	return a.filters[key]
 }
 
-// Page returns all filters for a slave.
-func (m *Memory) Page(string) (page []byte, next string) { return encode(m.table.Load()), "" }
-
-// Restore replaces the filters with those of the master.
-func (m *Memory) Restore(pages [][]byte) error {
-	defer m.save()
-	return m.table.Restore(pages)
-}
-
-// Apply applies a state record.
-func (m *Memory) Apply(record []byte, physicalOffset int64) error {
-	defer m.save()
-	return m.table.Apply(record, physicalOffset)
-}
-
 func (m *Memory) save() {
 	if err := m.table.Flush(); err != nil {
 		m.unsaved.FailedBecause(m.log, slog.LevelWarn, "a restart during a change of filters may skip messages", err)
 	}
 }
 
-// Run stores the different filters that s finds at a master, until ctx ends.
+// run stores the different filters that s finds at a master, until ctx ends.
 //
 // A filter stays for returnTime after its member has left, because members also leave when the broker stops.
-func (m *Memory) Run(ctx context.Context, s *Service, term *statelog.Term) error {
+func (m *Memory) run(ctx context.Context, s *Service) error {
 	seen := map[storedFilter]time.Time{}
 	for _, f := range m.table.Load().Filters {
 		seen[f] = time.Now()
@@ -170,7 +154,7 @@ func (m *Memory) Run(ctx context.Context, s *Service, term *statelog.Term) error
 		}
 		m.save()
 		if unrecorded {
-			unrecorded = !m.record(term)
+			unrecorded = !m.record()
 		}
 		pause := sweepPause
 		if len(seen) == 0 && !unrecorded && len(s.subscriptions()) == 0 {
@@ -182,12 +166,12 @@ func (m *Memory) Run(ctx context.Context, s *Service, term *statelog.Term) error
 }
 
 // record writes all filters to the log. It may block, and returns false if it must be called again later.
-func (m *Memory) record(term *statelog.Term) (done bool) {
+func (m *Memory) record() (done bool) {
 	// A master without slaves keeps its format. Until the upgrade is finished, a slave relies on the members that it inherits.
-	if !term.Recording() || !term.Finished(statelog.Rollouts) {
+	if !m.term.Recording() || !m.term.Finished(statelog.Rollouts) {
 		return true
 	}
-	return term.Prepare(statelog.Rollouts) == nil && term.Write(statelog.Rollouts, encode(m.table.Load())).Refused() == nil
+	return m.term.Prepare(statelog.Rollouts) == nil && m.table.Record(statelog.Rollouts).Refused() == nil
 }
 
 // fitting returns the sorted filters, up to maxStoredBytes.

@@ -49,24 +49,26 @@ func (t *Table) removeLocked(names []string) error {
 	if len(known) == 0 {
 		return nil
 	}
-	err := t.commit(func(now *snapshot) (*change, error) {
-		c := new(change)
+	err := t.commit(func(now *snapshot) (change, error) {
+		c := change{}
 		for _, name := range known {
 			marked := *now.byName[name]
 			marked.Removing = true
-			c.Put = append(c.Put, &marked)
+			c[name] = &marked
 		}
 		return c, nil
 	})
 	if err != nil {
 		return err
 	}
+	removed := change{}
 	for _, name := range known {
 		if err := t.d.State.RemoveGroup(name, true); err != nil {
 			return err
 		}
+		removed[name] = nil
 	}
-	return t.commit(func(*snapshot) (*change, error) { return &change{Deleted: known}, nil })
+	return t.commit(func(*snapshot) (change, error) { return removed, nil })
 }
 
 // run finishes interrupted removals, and removes the broadcast members of deleted groups, until ctx ends.

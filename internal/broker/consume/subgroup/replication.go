@@ -7,93 +7,91 @@ package subgroup
 
 import (
 	"errors"
+	"maps"
+	"path/filepath"
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
-	"github.com/goddard-mq/goddard/internal/broker/state"
-	"github.com/goddard-mq/goddard/internal/broker/table/smalltable"
-	"github.com/goddard-mq/goddard/internal/broker/table/versioned"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
+	"github.com/goddard-mq/goddard/internal/broker/state/statemap"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 )
 
-const (
-	recordKind = "subgroup"
-	fileName   = "subgroups.json"
-	// pageBytes is the size at which a page ends. Escaping can make the encoded page several times as large.
-	pageBytes = 1 << 20
-)
+// maxBytes is the memory of all subgroups beyond which no further one is stored.
+const maxBytes = 256 << 20
 
-func (t *Table) component() state.Component {
-	return state.Component{
-		Name:    "subgroups",
-		Kind:    recordKind,
-		Apply:   t.now.Apply,
-		Page:    t.page,
-		Restore: t.now.Restore,
-		Files:   []string{fileName},
-		Flush:   t.now.Flush,
-		Close:   t.now.Flush,
-		Rebuild: func() error {
-			return errors.New("the file says which messages belong to consumer lanes and to broadcast members")
-		},
-		Lead:        t.lead,
-		Run:         t.run,
-		RemoveGroup: func(string, bool) { background.Notify(t.wake) },
-		// Retention may have to wait for a subgroup until the subgroup is changed or removed.
-		FreesSpace: func(kind string) bool { return kind == recordKind },
+// open reads the file, and adds the table to the state of the broker.
+func (t *Table) open() (err error) {
+	t.now.Store(new(snapshot))
+	d := statemap.Deps{Logger: t.d.Logger, FS: t.d.FS, Dir: filepath.Join(t.d.Root, "config"), Term: t.d.State.Term()}
+	t.stored, err = statemap.Open(d, statemap.Options[Subgroup]{
+		Spec:    statemap.Spec{Name: "subgroups", Kind: statelog.Subgroup, File: "subgroups.json", NoJournal: true, MaxBytes: maxBytes},
+		Layout:  statemap.Layout[Subgroup]{Encode: encode, Decode: decode},
+		Size:    func(g *Subgroup) int { return len(g.Base) + len(g.Data) },
+		Changed: func(c change) { t.now.Store(t.now.Load().with(c)) },
+	})
+	if err != nil {
+		return err
 	}
+	c := t.stored.Component()
+	c.Rebuild = func() error {
+		return errors.New("the file says which messages belong to consumer lanes and to broadcast members")
+	}
+	c.Lead = t.lead
+	c.Run = t.run
+	c.RemoveGroup = func(string, bool) { background.Notify(t.wake) }
+	t.d.State.Add(c)
+	return nil
 }
 
-func encode(c *change) []byte { return javajson.Marshal(c, javajson.Standard) }
+// lists is the stored form of a change.
+type lists struct {
+	Put     []*Subgroup `json:"subgroups,omitempty"`
+	Deleted []string    `json:"deleted,omitempty"`
+}
 
-func decode(content []byte) (*change, error) {
-	c, err := smalltable.Decode[change]("subgroups", content)
-	if err != nil {
+func encode(c change) []byte {
+	var l lists
+	for _, name := range slices.Sorted(maps.Keys(c)) {
+		if g := c[name]; g != nil {
+			l.Put = append(l.Put, g)
+		} else {
+			l.Deleted = append(l.Deleted, name)
+		}
+	}
+	return javajson.Marshal(&l, javajson.Standard)
+}
+
+func decode(content []byte) (change, error) {
+	var l lists
+	if err := javajson.Unmarshal(content, &l); err != nil {
 		return nil, err
 	}
-	if slices.Contains(c.Put, nil) {
-		return nil, errors.New("decode subgroups: an entry is null")
+	c := change{}
+	for _, name := range l.Deleted {
+		c[name] = nil
 	}
-	return &c, nil
-}
-
-func (t *Table) page(after string) (page []byte, next string) {
-	var c change
-	size := 0
-	next = versioned.PageOf(t.now.Load().byName, after, func(_ string, g *Subgroup) bool {
-		c.Put = append(c.Put, g)
-		size += len(g.Name) + len(g.Base) + len(g.Data)
-		return size >= pageBytes
-	})
-	return encode(&c), next
-}
-
-func fromPages(_ *snapshot, pages []*change) *snapshot {
-	var all change
-	for _, page := range pages {
-		all.Put = append(all.Put, page.Put...)
+	for _, g := range l.Put {
+		if g == nil {
+			return nil, errors.New("an entry is null")
+		}
+		c[g.Name] = g
 	}
-	return new(snapshot).with(&all)
+	return c, nil
 }
 
 // lead moves each Start that is beyond the end of the log to that end. A copy of the table can be newer than the log of
 // a new master, and the subgroup would then skip the next messages.
 func (t *Table) lead() error {
-	t.now.Changing.Lock()
-	defer t.now.Changing.Unlock()
-	now := t.now.Load()
 	end := t.d.Store.LogEnd()
-	var c change
-	for _, g := range now.sorted() {
+	c := change{}
+	for name, g := range t.stored.Each {
 		if g.Start > end {
 			moved := *g
 			moved.Start = end
-			c.Put = append(c.Put, &moved)
+			c[name] = &moved
 		}
 	}
-	if len(c.Put) > 0 {
-		t.now.Store(now.with(&c))
-		t.d.State.Record(recordKind, encode(&c))
-	}
+	_, _ = t.stored.ChangeAs(statelog.SubgroupStart, c) // The next change repeats a refused record.
 	return nil
 }

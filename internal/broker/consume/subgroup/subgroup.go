@@ -7,6 +7,8 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+
+	"github.com/goddard-mq/goddard/internal/broker/state/statemap"
 )
 
 // Kind is the purpose of a subgroup.
@@ -42,11 +44,8 @@ type Subgroup struct {
 	Data string `json:"data,omitempty"`
 }
 
-// change is the content of a state record, of a page and of the file.
-type change struct {
-	Put     []*Subgroup `json:"subgroups,omitempty"`
-	Deleted []string    `json:"deleted,omitempty"`
-}
+// change has the new subgroups by name. nil takes a subgroup out of the table.
+type change = statemap.Change[Subgroup]
 
 // snapshot is the content of the table at one moment. It is never modified.
 type snapshot struct {
@@ -55,26 +54,22 @@ type snapshot struct {
 }
 
 // with returns the content of the table after a change.
-func (s *snapshot) with(c *change) *snapshot {
+func (s *snapshot) with(c change) *snapshot {
 	next := &snapshot{byName: map[string]*Subgroup{}, byBase: map[string][]*Subgroup{}}
 	maps.Copy(next.byName, s.byName)
 	maps.Copy(next.byBase, s.byBase)
 	added := map[string][]*Subgroup{} // has a key for each base whose list changes
-	forget := func(name string) {
+	for name := range c {
 		if old := next.byName[name]; old != nil {
 			added[old.Base] = nil
 			delete(next.byName, name)
 		}
 	}
-	for _, name := range c.Deleted {
-		forget(name)
-	}
-	for _, g := range c.Put {
-		forget(g.Name)
-		next.byName[g.Name] = g
-	}
-	for _, g := range c.Put {
-		added[g.Base] = append(added[g.Base], g)
+	for name, g := range c {
+		if g != nil {
+			next.byName[name] = g
+			added[g.Base] = append(added[g.Base], g)
+		}
 	}
 	for base, list := range added {
 		list = slices.DeleteFunc(slices.Concat(s.byBase[base], list), func(g *Subgroup) bool {

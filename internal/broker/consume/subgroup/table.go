@@ -6,10 +6,11 @@ package subgroup
 import (
 	"fmt"
 	"log/slog"
-	"path/filepath"
+	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/broker/state"
-	"github.com/goddard-mq/goddard/internal/broker/table/smalltable"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
+	"github.com/goddard-mq/goddard/internal/broker/state/statemap"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -27,19 +28,20 @@ type Deps struct {
 	Store  *store.Store
 	// GroupExists reports whether the table of consumer groups has a group.
 	GroupExists func(name string) bool
-	// Refusal returns why the broker accepts no changes now, or nil.
-	Refusal func() *protocol.Error
 }
 
 // Table holds the subgroups of a broker. All methods may be called concurrently.
 //
-// Lock order: now.Changing, then the lock of the log.
+// Lock order: removing, changing, the lock of the map.
 type Table struct {
 	d    Deps
 	wake chan struct{} // has an element if a subgroup may have to be removed
 
-	now smalltable.Table[snapshot, *change]
+	stored statemap.Map[Subgroup]
+	now    atomic.Pointer[snapshot] // has the content of stored, for readers that take no lock
 
+	// changing is held from the decision on a change until it is recorded.
+	changing vsync.Mutex
 	// removing is held while the progress of subgroups is deleted.
 	removing vsync.Mutex
 }
@@ -47,21 +49,9 @@ type Table struct {
 // Open reads the table and adds it to the state of the broker.
 func Open(d Deps) (*Table, error) {
 	t := &Table{d: d, wake: make(chan struct{}, 1)}
-	t.now = smalltable.Table[snapshot, *change]{
-		FS:      d.FS,
-		Path:    filepath.Join(d.Root, "config", fileName),
-		Content: "the subgroups",
-		Encode:  func(s *snapshot) []byte { return encode(&change{Put: s.sorted()}) },
-		Decode:  decode,
-		Merge:   (*snapshot).with,
-		Replace: fromPages,
-		// A broker that never had a subgroup has no file.
-		Same: func(saved, now *snapshot) bool { return len(saved.byName)+len(now.byName) == 0 },
+	if err := t.open(); err != nil {
+		return nil, err
 	}
-	if err := t.now.Open(); err != nil {
-		return nil, fmt.Errorf("read the subgroups: %w", err)
-	}
-	d.State.Add(t.component())
 	return t, nil
 }
 
@@ -99,13 +89,13 @@ func (t *Table) Allowed() error {
 // After an error, the change may be in effect, and may be lost in a crash or a failover. Put always fails while
 // Table.Allowed returns an error.
 func (t *Table) Put(list ...Subgroup) error {
-	return t.commit(func(now *snapshot) (*change, error) {
-		c := new(change)
+	return t.commit(func(now *snapshot) (change, error) {
+		c := change{}
 		for _, g := range list {
 			if old := now.byName[g.Name]; old != nil && old.Removing {
 				return nil, protocol.Errorf(protocol.SystemBusy, "%s is still being removed: try again", g.Name)
 			}
-			c.Put = append(c.Put, &g)
+			c[g.Name] = &g
 		}
 		return c, nil
 	})
@@ -114,11 +104,11 @@ func (t *Table) Put(list ...Subgroup) error {
 // Replace is like Put, and also takes the subgroup with the name old out of the table. It deletes no progress. list may
 // be empty.
 func (t *Table) Replace(old string, list ...Subgroup) error {
-	c := &change{Deleted: []string{old}}
+	c := change{old: nil}
 	for _, g := range list {
-		c.Put = append(c.Put, &g)
+		c[g.Name] = &g
 	}
-	return t.commit(func(*snapshot) (*change, error) { return c, nil })
+	return t.commit(func(*snapshot) (change, error) { return c, nil })
 }
 
 // Version identifies the content of a Table. Two versions are equal if the table has not changed between them.
@@ -128,43 +118,35 @@ type Version struct{ content *snapshot }
 func (t *Table) Version() Version { return Version{t.now.Load()} }
 
 // commit makes the change that decide returns, and blocks until the change is durable. decide is called with
-// now.Changing held.
-func (t *Table) commit(decide func(now *snapshot) (*change, error)) error {
-	if refusal := t.d.Refusal(); refusal != nil {
-		return refusal
-	}
-	if err := t.Allowed(); err != nil {
+// t.changing held.
+func (t *Table) commit(decide func(now *snapshot) (change, error)) error {
+	if err := t.d.State.Term().Prepare(statelog.Subgroup); err != nil {
 		return err
 	}
-	if err := t.d.State.StartRecording(); err != nil {
-		return err
-	}
-	wait, err := t.record(decide)
+	record, err := t.record(decide)
 	if err != nil {
 		return err
 	}
-	if err := wait(); err != nil {
+	if err := record.Wait(); err != nil {
 		return err
 	}
 	// The log is synced first. Otherwise a power cut could leave a file that names positions beyond the end of the log.
 	if err := t.d.Store.Sync(); err != nil {
 		return fmt.Errorf("save a change of subgroups: %w", err)
 	}
-	if err := t.now.Flush(); err != nil { // the next start finds the change in the log
+	if err := t.stored.Flush(); err != nil { // the next start finds the change in the log
 		t.d.Logger.Warn("cannot write the file of subgroups; it is written again with the consumer offsets", "err", err)
 	}
 	return nil
 }
 
-// record changes the table in memory, and appends the record. wait blocks until the record is committed.
-func (t *Table) record(decide func(now *snapshot) (*change, error)) (wait func() error, err error) {
-	t.now.Changing.Lock()
-	defer t.now.Changing.Unlock()
-	now := t.now.Load()
-	c, err := decide(now)
+// record changes the table in memory, and appends the record.
+func (t *Table) record(decide func(now *snapshot) (change, error)) (statelog.Pending, error) {
+	t.changing.Lock()
+	defer t.changing.Unlock()
+	c, err := decide(t.now.Load())
 	if err != nil {
-		return nil, err
+		return statelog.Pending{}, err
 	}
-	t.now.Store(now.with(c))
-	return t.d.State.RecordAndWait(recordKind, encode(c)), nil
+	return t.stored.Change(c)
 }

@@ -52,6 +52,6 @@ func (t *Table) setFence(site protocol.Site) error {
 	next.FencedFor = site
 	t.now.Store(&next)
 	t.enforce()
-	record := t.term.Write(statelog.Fence, t.encode())
+	record := t.now.Record(statelog.Fence)
 	return errors.Join(record.Wait(), t.d.Store.Sync(), t.now.Flush())
 }

@@ -82,7 +82,7 @@ func (m *master) restart(records ...string) {
 	m.Table, err = Open(*d)
 	must(m.T, err)
 	for _, record := range records {
-		must(m.T, m.now.Apply([]byte(record), 0))
+		must(m.T, m.now.Component().Apply([]byte(record), 0))
 	}
 	for _, c := range d.State.Probe().Components()[builtIn:] {
 		must(m.T, c.Lead())

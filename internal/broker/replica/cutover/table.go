@@ -12,9 +12,9 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
+	"github.com/goddard-mq/goddard/internal/broker/state/statemap"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
-	"github.com/goddard-mq/goddard/internal/broker/table/smalltable"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -23,10 +23,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-const (
-	fileName      = "cutover.json"
-	maxPromotions = 32 // that are remembered
-)
+// maxPromotions is the number of promotions that are remembered.
+const maxPromotions = 32
 
 // Deps holds the dependencies of a Table.
 type Deps struct {
@@ -50,48 +48,28 @@ type Deps struct {
 // Table has the fence and the promotions of a broker group.
 type Table struct {
 	d        Deps
-	now      *stored
+	now      stored
 	term     *statelog.Term
 	leads    atomic.Bool // no promotion is pending
 	informed informed
 	seekers  informed // the clients of endpoints that have asked for an offset, and may read anywhere
 	held     informed // the topics in which HoldsRead has held back a read
-	marks    *smalltable.Table[tailMarks, tailMarks]
+	marks    statemap.Value[tailMarks]
 	oldEnds  atomic.Pointer[oldEnds] // nil unless the checks of lost_tail.go apply
 
 	fencing vsync.Mutex // held until a change of the fence is committed
 }
 
-// stored holds the table and its file. Each state record and each page has the whole table.
-type stored = smalltable.Table[protocol.CutoverState, protocol.CutoverState]
+type stored = statemap.Value[protocol.CutoverState]
 
-func load(fsys vfs.FS, root string) (*stored, error) {
-	type whole = protocol.CutoverState
-	const content = "the fence and the promotions"
-	s := &stored{
-		FS:      fsys,
-		Path:    filepath.Join(root, "config", fileName),
-		Content: content,
-		Encode:  func(s *whole) []byte { return javajson.Marshal(s, javajson.Bare) },
-		Decode:  func(b []byte) (whole, error) { return smalltable.Decode[whole](content, b) },
-		Merge:   func(_ *whole, change whole) *whole { return &change },
-		Replace: func(old *whole, pages []whole) *whole {
-			if len(pages) == 0 {
-				return old
-			}
-			return &pages[0]
-		},
-		Same: func(a, b *whole) bool { // A group that never had a cut-over has no file.
-			return slices.Equal(a.FencedFor.NameServers, b.FencedFor.NameServers) &&
-				a.FencedFor.Token == b.FencedFor.Token && slices.Equal(a.Promotions, b.Promotions)
-		},
-	}
-	return s, s.Open()
+func load(d statemap.Deps) (stored, error) {
+	spec := statemap.Spec{Name: "fence and promotions", Kind: statelog.Fence, File: "cutover.json"}
+	return statemap.OpenValue[protocol.CutoverState](d, spec)
 }
 
 // Read returns the table in the file of a store.
 func Read(fsys vfs.FS, root string) (*protocol.CutoverState, error) {
-	s, err := load(fsys, root)
+	s, err := load(statemap.Deps{Logger: slog.New(slog.DiscardHandler), FS: fsys, Dir: filepath.Join(root, "config")})
 	if err != nil {
 		return nil, err
 	}
@@ -100,28 +78,25 @@ func Read(fsys vfs.FS, root string) (*protocol.CutoverState, error) {
 
 // Open reads the table and adds it to the state of the broker.
 func Open(d Deps) (*Table, error) {
-	s, err := load(d.FS, d.Root)
+	files := statemap.Deps{Logger: d.Logger, FS: d.FS, Dir: filepath.Join(d.Root, "config"), Term: d.State.Term()}
+	s, err := load(files)
 	if err != nil {
 		return nil, err
 	}
-	t := &Table{d: d, now: s, term: d.State.Term()}
-	d.State.Add(state.Component{
-		Name: "fence and promotions", Kind: statelog.Fence.Name, Files: []string{fileName}, SavedAtOnce: true,
-		Flush:   s.Flush,
-		Lead:    t.lead,
-		Apply:   s.Apply,
-		Page:    func(string) ([]byte, string) { return t.encode(), "" },
-		Restore: s.Restore,
-		Rebuild: func() error {
-			return errors.New("the file says whether another site stores the messages of this group")
-		},
-		Backup: func(*state.Backup) {}, // a restored cluster is a site of its own
-	})
-	t.openMarks()
+	t := &Table{d: d, now: s, term: files.Term}
+	c := s.Component()
+	c.SavedAtOnce = true
+	c.Lead = t.lead
+	c.Rebuild = func() error {
+		return errors.New("the file says whether another site stores the messages of this group")
+	}
+	c.Backup = func(*state.Backup) {} // A restored cluster is a site of its own.
+	d.State.Add(c)
+	t.openMarks(files)
 	return t, nil
 }
 
-func (t *Table) encode() []byte { return t.now.Encode(t.now.Load()) }
+func (t *Table) encode() []byte { return javajson.Marshal(t.now.Load(), javajson.Bare) }
 
 // pending returns the promotion of this site, and whether the table lacks it.
 func (t *Table) pending() (protocol.Promotion, bool) {
@@ -139,7 +114,7 @@ func (t *Table) lead() error {
 		known := t.now.Load().Promotions
 		p.Time = t.d.Store.TimeOfDay().UnixMilli()
 		t.now.Store(&protocol.CutoverState{Promotions: append(slices.Clone(known[max(len(known)+1-maxPromotions, 0):]), p)})
-		t.term.Write(statelog.Promotion, t.encode())
+		t.now.Record(statelog.Promotion)
 	}
 	t.leads.Store(true)
 	t.enforce()

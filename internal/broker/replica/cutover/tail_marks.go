@@ -4,20 +4,16 @@
 package cutover
 
 import (
-	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/state"
-	"github.com/goddard-mq/goddard/internal/broker/table/smalltable"
-	"github.com/goddard-mq/goddard/internal/wire/javajson"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
+	"github.com/goddard-mq/goddard/internal/broker/state/statemap"
 )
 
-const (
-	marksFile = "lostTails.json"
-	// maxMarks limits the marks of a broker that crashes again and again. The oldest are kept, because they protect most.
-	maxMarks = 8
-)
+// maxMarks limits the marks of a broker that crashes again and again. The oldest are kept, because they protect most.
+const maxMarks = 8
 
 // tailMark is a place in the log at which a master began that may have lacked a tail. A consumer may return only after
 // a further restart or election, so the next masters check offsets against the marks, too.
@@ -32,42 +28,18 @@ type tailMarks struct {
 
 // openMarks reads the marks, and adds them to the state of the broker. They need no state records: they change only
 // when a broker becomes the master, and slaves copy the tables of each new master.
-func (t *Table) openMarks() {
-	const content = "marks of lost tails"
-	encode := func(m *tailMarks) []byte { return javajson.Marshal(m, javajson.Bare) }
-	t.marks = &smalltable.Table[tailMarks, tailMarks]{
-		FS:      t.d.FS,
-		Path:    filepath.Join(t.d.Root, "config", marksFile),
-		Content: content,
-		Encode:  encode,
-		Decode:  func(b []byte) (tailMarks, error) { return smalltable.Decode[tailMarks](content, b) },
-		Replace: func(old *tailMarks, pages []tailMarks) *tailMarks {
-			if len(pages) == 0 {
-				return old
-			}
-			return &pages[0]
-		},
-		// saved is nil if the file was unreadable.
-		Same: func(saved, now *tailMarks) bool { return saved != nil && slices.Equal(saved.Marks, now.Marks) },
+func (t *Table) openMarks(d statemap.Deps) {
+	spec := statemap.Spec{Name: "marks of lost tails", Kind: &statelog.Kind{Name: "tails"}, File: "lostTails.json"}
+	t.marks = statemap.OpenOptionalValue[tailMarks](d, spec)
+	c := t.marks.Component()
+	c.Apply = nil
+	c.Backup = func(*state.Backup) {} // The marks expire within minutes.
+	c.Lead = func() error {
+		t.noteEnds()
+		return nil
 	}
-	if err := t.marks.Open(); err != nil {
-		t.d.Logger.Warn("cannot read where earlier crashes may have lost messages; the file is written again", "err", err)
-	}
-	t.d.State.Add(state.Component{
-		Name:    content,
-		Kind:    "tails",
-		Files:   []string{marksFile},
-		Derived: true,
-		Page:    func(string) ([]byte, string) { return encode(t.marks.Load()), "" },
-		Restore: t.marks.Restore,
-		Flush:   t.marks.Flush,
-		Backup:  func(*state.Backup) {}, // the marks expire within minutes
-		Lead: func() error {
-			t.noteEnds()
-			return nil
-		},
-		Run: t.runChecks,
-	})
+	c.Run = t.runChecks
+	t.d.State.Add(c)
 }
 
 // updateMarks drops the marks that are older than tailTime, and adds one at the end of the log if a tail is at risk.

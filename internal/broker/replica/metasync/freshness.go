@@ -70,7 +70,7 @@ func (m *Master) Lead() error {
 			return &agreement{Marker: true, Position: end}
 		}
 		return old
-	}, m.d.Record)
+	})
 	position, follows := end, m.d.Controlled && m.d.Agreements.get(importedKey) != nil
 	if follows {
 		position, _ = m.d.Agreements.marker(currentKey) // without a marker, nothing is known
@@ -129,7 +129,7 @@ func (m *Master) mark(key string, position int64) {
 
 // setAgreement replaces an agreement. nil removes it.
 func (m *Master) setAgreement(key string, next *agreement) {
-	m.d.Agreements.update([]string{key}, func(string, *agreement) *agreement { return next }, m.d.Record)
+	m.d.Agreements.update([]string{key}, func(string, *agreement) *agreement { return next })
 }
 
 // markFormer stores until where the metadata of earlier controllers was current. Servers that join later may bring deletions of that time.

@@ -127,6 +127,8 @@ func (l *memoryLog) store(topic, body string) {
 
 // rig is a broker group with the topic t.
 type rig struct {
+	recorded func(change []byte) // gets the state records of the agreements
+
 	t       *testing.T
 	cluster *controllers
 	log     memoryLog
@@ -157,10 +159,11 @@ func newRig(t *testing.T) *rig {
 	topics.SetHooks(topic.Hooks{LogEnd: r.log.LogEnd, Committed: r.log.WaitCommitted})
 	groups, err := group.Open(group.Options{FS: vfs.OS, Path: filepath.Join(dir, "groups.json"), Logger: logger})
 	r.check(err)
+	r.recorded = func([]byte) {}
 	r.deps = Deps{
 		Logger: logger, Store: metadata.InMemory(), Cluster: "C", Group: "a", Controlled: true, Topics: topics, Groups: groups, Log: &r.log,
-		Agreements: OpenAgreements(vfs.OS, filepath.Join(dir, "agreed.json"), logger, nil),
-		Record:     func([]byte) {}, Save: func() error { return nil }, Import: func(context.Context, bool) error { return nil },
+		Agreements: openAgreements(t, dir, func(change []byte) { r.recorded(change) }),
+		Save:       func() error { return nil }, Import: func(context.Context, bool) error { return nil },
 		RemoveTopics: func(names []string) error {
 			_, err := topics.Delete(names...)
 			return err
@@ -338,7 +341,7 @@ func TestIdleMasterWritesNoMarkers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		r.stop()
-		r.deps.Record = func(change []byte) { r.log.store(store.StateTopic, string(change)) }
+		r.recorded = func(change []byte) { r.log.store(store.StateTopic, string(change)) }
 		for step := range strings.FieldsSeq("start create wait message wait") {
 			r.do(step)
 		}

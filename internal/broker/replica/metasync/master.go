@@ -38,8 +38,6 @@ type Deps struct {
 	Agreements *Agreements
 	Log        Log
 
-	// Record writes a change of Agreements to the log as a state record. It does not block.
-	Record func(change []byte)
 	// Save blocks until all changes of Topics, Groups and Agreements would survive a failure of this broker.
 	Save func() error
 
@@ -413,7 +411,7 @@ func (m *Master) agree(list []*compared, settings func(*compared) []byte) {
 			}
 		}
 		return nil
-	}, m.d.Record)
+	})
 }
 
 // perReport is the number of items in one change of the metadata. After a conflict, all of these items are compared
@@ -501,7 +499,7 @@ func (m *Master) markChanged(list []*compared) {
 			marked := *old
 			marked.Hash = changedHash
 			return &marked
-		}, m.d.Record)
+		})
 	}
 }
 

@@ -6,6 +6,7 @@ package upgrade
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"path/filepath"
 	"time"
@@ -13,7 +14,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
-	"github.com/goddard-mq/goddard/internal/broker/table/smalltable"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -30,8 +30,11 @@ type progress struct {
 	LogEnd        int64 `json:"logEnd,omitempty"`       // when the broker stopped
 }
 
-func decode(b []byte) (progress, error) {
-	return smalltable.Decode[progress]("the state of the upgrade", b)
+func decode(b []byte) (p progress, err error) {
+	if err := javajson.Unmarshal(b, &p); err != nil {
+		return progress{}, fmt.Errorf("decode the state of the upgrade: %w", err)
+	}
+	return p, nil
 }
 
 // Component returns the entry for the list of the broker's stateful parts. A lost file only makes the upgrade wait again.

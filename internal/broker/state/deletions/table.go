@@ -20,9 +20,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Kind is the kind of the state records of the table.
-const Kind = "deletion"
-
 // Deletion is the deletion of topics, or of a consumer group.
 type Deletion struct {
 	Topics   []string `json:"topics,omitempty"`

@@ -6,13 +6,17 @@ package learnt_test
 import (
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/state/learnt"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
+	"github.com/goddard-mq/goddard/internal/broker/state/statemap"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual/brokerparts"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual/testterm"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -22,7 +26,10 @@ type broker struct {
 	*learnt.Table
 	component *state.Component
 	format    *dataformat.Gate
-	refusal   *protocol.Error
+	term      *statelog.Term
+
+	mu      sync.Mutex
+	records []byte
 }
 
 func run(t *testing.T, situation string, test func(b *broker)) {
@@ -30,30 +37,32 @@ func run(t *testing.T, situation string, test func(b *broker)) {
 		format, err := dataformat.Open(dataformat.Options{FS: p.Disk, Root: "/other"})
 		p.Must(err)
 		format.Finish(dataformat.V10)
-		p.Must(p.State.StartRecording())
 		b := &broker{Parts: p, format: format}
+		b.term = testterm.New(p.T, format, func(_ *statelog.Kind, change []byte) error {
+			b.mu.Lock()
+			defer b.mu.Unlock()
+			b.records = append(b.records, change...)
+			return nil
+		}).Term
 		b.open()
 		test(b)
 	})
 }
 
 func (b *broker) open() {
-	refusal := func() *protocol.Error { return b.refusal }
-	b.Table = learnt.Open(learnt.Deps{Logger: b.Logger, FS: b.Disk, Dir: "/data", Format: b.format, State: b.State, Refusal: refusal})
+	b.Table = learnt.Open(statemap.Deps{Logger: b.Logger, FS: b.Disk, Dir: "/data", Term: b.term}, b.State)
 	all := b.State.Probe().Components()
 	b.component = all[len(all)-1]
 }
 
-// recorded returns what the log has got since the physical offset from.
-func (b *broker) recorded(from int64) string {
+// recorded returns what the log has got since the last call.
+func (b *broker) recorded() string {
 	b.Pass(2 * time.Second)
-	b.Store.Commit()
-	if b.Store.LogEnd() == from {
-		return ""
-	}
-	records, err := b.Store.ReadLog(nil, from, 1<<20)
-	b.Must(err)
-	return string(records)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	records := string(b.records)
+	b.records = nil
+	return records
 }
 
 func fact(topic, group, name string) learnt.Key {
@@ -63,15 +72,15 @@ func fact(topic, group, name string) learnt.Key {
 func TestFactsWaitForTheEndOfTheUpgrade(t *testing.T) {
 	t.Parallel()
 	run(t, "a fact is older", func(b *broker) {
-		key, from := fact("orders", "billing", "a@1"), b.Store.LogEnd()
+		key := fact("orders", "billing", "a@1")
 		b.Go(b.component.Run)
 		b.Set(key, "7")
 		b.Must(b.Sync())
 		_, err := b.Disk.Stat("/data/learnt.json")
-		b.Want("file and records", fmt.Sprint(err == nil, b.recorded(from) != ""), "false false")
+		b.Want("file and records", fmt.Sprint(err == nil, b.recorded() != ""), "false false")
 
 		b.format.Finish(dataformat.V11)
-		b.Want("it is recorded", strings.Contains(b.recorded(from), "abandoned@orders@billing@a@1"), "true")
+		b.Want("it is recorded", strings.Contains(b.recorded(), "abandoned@orders@billing@a@1"), "true")
 		b.open()
 		b.Want("the facts after a restart", b.Of(learnt.Abandoned), fmt.Sprint(map[learnt.Key]string{key: "7"}))
 	})
@@ -83,15 +92,15 @@ func TestChangesBehindAFenceAreRecordedLater(t *testing.T) {
 		b.format.Finish(dataformat.V11)
 		b.Set(fact("orders", "billing", ""), "")
 		b.Must(b.Sync())
-		from := b.Store.LogEnd()
-		b.refusal = protocol.Errorf(protocol.ServiceNotAvailable, "fenced")
+		b.recorded()
+		b.term.Fence(protocol.Errorf(protocol.ServiceNotAvailable, "fenced"))
 		b.Delete(fact("orders", "billing", ""))
 		b.Want("Sync fails", b.Sync() != nil, "true")
-		b.Want("the records", b.recorded(from), "")
+		b.Want("the records", b.recorded(), "")
 
-		b.refusal = nil
+		b.term.Fence(nil)
 		b.Must(b.Sync())
-		b.Want("the end is recorded", strings.Contains(b.recorded(from), "removed"), "true")
+		b.Want("the end is recorded", strings.Contains(b.recorded(), "removed"), "true")
 	})
 }
 

@@ -80,6 +80,8 @@ var (
 	Segments = declare(Kind{Name: "segments", Format: dataformat.Full, BehindFence: true, FreesSpace: true})
 	// Subgroup has changes of lanes and of the members of broadcasting groups.
 	Subgroup = declare(Kind{Name: "subgroup", Format: dataformat.Full, Replayed: true, FreesSpace: true})
+	// SubgroupStart is like Subgroup, for the corrections of a new master.
+	SubgroupStart = declare(Kind{Name: Subgroup.Name, Format: dataformat.Full, BehindFence: true})
 	// Purge has the purge of a topic.
 	Purge = declare(Kind{Name: "purge", Format: dataformat.Full, Replayed: true, FreesSpace: true})
 	// Rollouts has all filters of the groups whose members differ.

@@ -146,6 +146,9 @@ func (t *Term) Writer(k *Kind) func(change []byte) {
 	return func(change []byte) { t.Write(k, change) }
 }
 
+// Wait blocks until all records so far are committed, or returns why they may not be.
+func (t *Term) Wait() error { return t.d.Recorder.Wait() }
+
 // Pending is the result of Term.Write. The zero value stands for a change that needs no record.
 type Pending struct {
 	refusal error

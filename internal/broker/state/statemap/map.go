@@ -1,254 +1,167 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package statemap saves and replicates a map that a broker can do without. It owns the file with its journal, the pages
-// of a copy, and the content of the state records. All of them have the form of [Change].
 package statemap
 
 import (
 	"bufio"
 	"log/slog"
-	"maps"
-	"path/filepath"
-	"slices"
 
-	"github.com/goddard-mq/goddard/internal/broker/state"
-	"github.com/goddard-mq/goddard/internal/broker/table/smalltable"
-	"github.com/goddard-mq/goddard/internal/disk/statefile"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
-	"github.com/goddard-mq/goddard/internal/vsync"
-	"github.com/goddard-mq/goddard/internal/wire/javajson"
 )
 
-const (
-	// pageBytes is the size at which a page ends. Only a page with one entry is larger.
-	pageBytes = 2 << 20
-	// entryBytes estimates the memory of an entry beyond its key and value.
-	entryBytes = 128
-)
-
-// Log writes the state records of a master. Its methods must not block.
-type Log interface {
-	// Finished reports whether the upgrade to the data format of the map is finished. Until then, the map stays in memory.
-	Finished() bool
-	// Record appends a record, unless the broker must not write one now.
-	Record(kind string, change []byte)
-}
-
-// Options configures a Map.
-type Options[V any] struct {
-	Name   string       // is the state.Component.Name
-	Kind   string       // is the kind of the state records, and the name of the file without ".json"
-	Size   func(*V) int // estimates the memory of a value
+// Deps holds what all maps of a broker share.
+type Deps struct {
 	Logger *slog.Logger
 	FS     vfs.FS
 	Dir    string // is the config directory
-	Log    Log
+	Term   *statelog.Term
 }
+
+// Spec describes a map, whatever the type of its values is.
+type Spec struct {
+	Name string // is the state.Component.Name
+	Kind *statelog.Kind
+	File string // is the name of the file in Deps.Dir
+
+	// NoJournal is true if the file is always written whole.
+	NoJournal bool
+	// AllowJournal is that of statefile.TableOptions.
+	AllowJournal func() error
+	// AfterUpgrade is true if the map stays in memory until the upgrade to the format of Kind is finished.
+	AfterUpgrade bool
+
+	// MaxBytes limits the result of Bytes. A map that has reached it refuses new keys. 0 is for a map whose entries
+	// are limited otherwise, such as one with an entry for each topic.
+	MaxBytes int
+	// Evicts is true if the map removes other entries to stay within MaxBytes, and refuses nothing.
+	Evicts bool
+}
+
+// Options configures a Map. Its functions are called with the lock of the map held, and may be nil.
+type Options[V any] struct {
+	Spec
+	// Layout is the stored form. The zero value is {"removed":[KEY],"set":{KEY:VALUE}}.
+	Layout Layout[V]
+	// Size estimates the memory to which a value refers.
+	Size func(*V) int
+	// Merge returns what a key has after a state record or Map.Change has set it to next, or nil to remove it. old may be nil.
+	Merge func(old, next *V) *V
+	// Changed is called with the content of the file, and after each change or copy. It must not keep or modify c.
+	Changed func(c Change[V])
+}
+
+// Change has the new values of some keys. A nil value removes its key.
+type Change[V any] map[string]*V
 
 // Map is a map that is saved and replicated. Its values are never modified. All methods may be called concurrently.
-type Map[V any] struct {
-	o    Options[V]
-	file *statefile.Table
+type Map[V any] struct{ *table }
 
-	mu      vsync.RWMutex
-	entries map[string]*V
-	bytes   int
+// Open reads the file of a map that a broker needs. The file need not exist.
+func Open[V any](d Deps, o Options[V]) (Map[V], error) {
+	t := newTable(d, o.Spec, o.erased())
+	return Map[V]{t}, t.load()
 }
 
-// Change is the content of a state record, of a record in the journal, of a page, and of the file.
-type Change[V any] struct {
-	Removed []string      `json:"removed,omitempty"`
-	Set     map[string]*V `json:"set,omitempty"`
-}
-
-// Open reads the file. An error is only logged, and leaves the map empty.
-func Open[V any](o Options[V]) *Map[V] {
-	m := &Map[V]{o: o, entries: map[string]*V{}}
-	m.file = statefile.NewTable(statefile.TableOptions{
-		FS:     o.FS,
-		Path:   filepath.Join(o.Dir, m.fileName()),
-		Logger: o.Logger,
-		Encode: func(w *bufio.Writer) error {
-			_, err := w.Write(m.encode())
-			return err
-		},
-	})
-	load := func(content []byte) error {
-		c, err := smalltable.Decode[Change[V]](o.Name, content)
-		m.mergeLocked(c) // Nobody else has the map yet.
-		return err
-	}
-	if _, err := m.file.Load(load, load); err != nil {
-		o.Logger.Warn("a state file cannot be read; the broker continues without it", "content", o.Name, "err", err)
-		m.file.Replaced()
-	}
-	return m
-}
-
-func (m *Map[V]) fileName() string { return m.o.Kind + ".json" }
-
-func (m *Map[V]) encode() []byte { return javajson.Marshal(&Change[V]{Set: m.All()}, javajson.Bare) }
-
-// Component returns the callbacks that copy, save and back up the map. The owner adds those for deletions.
-func (m *Map[V]) Component() state.Component {
-	whenFinished := func(write func() error) func() error {
-		return func() error {
-			if !m.o.Log.Finished() {
-				return nil
-			}
-			return write()
-		}
-	}
-	return state.Component{
-		Name:    m.o.Name,
-		Kind:    m.o.Kind,
-		Files:   []string{m.fileName()},
-		Derived: true,
-		Apply:   m.apply,
-		Page:    m.page,
-		Restore: m.restore,
-		Backup:  m.backup,
-		Flush:   whenFinished(m.file.Flush),
-		Close:   whenFinished(m.file.Complete),
-	}
+// OpenOptional is like Open for a map that a broker can do without. An error is only logged, and leaves the map empty.
+func OpenOptional[V any](d Deps, o Options[V]) Map[V] {
+	t := newTable(d, o.Spec, o.erased())
+	t.loadOptional()
+	return Map[V]{t}
 }
 
 // Get returns the value of a key, or nil.
-func (m *Map[V]) Get(key string) *V {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	return m.entries[key]
+func (m Map[V]) Get(key string) *V {
+	v, _ := m.get(key).(*V)
+	return v
 }
 
 // All returns a copy of the map.
-func (m *Map[V]) All() map[string]*V {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	return maps.Clone(m.entries)
-}
+func (m Map[V]) All() map[string]*V { return typed[V](m.all()) }
 
 // Each iterates over the entries. The body of the loop must not use the map.
-func (m *Map[V]) Each(yield func(key string, v *V) bool) {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	maps.All(m.entries)(yield)
-}
-
-// Bytes returns an estimate of the memory of all entries.
-func (m *Map[V]) Bytes() int {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	return m.bytes
-}
-
-// BytesOf returns what an entry adds to Bytes. v may be nil.
-func (m *Map[V]) BytesOf(key string, v *V) int {
-	if v == nil {
-		return 0
-	}
-	return entryBytes + len(key) + m.o.Size(v)
+func (m Map[V]) Each(yield func(key string, v *V) bool) {
+	m.each(func(key string, v any) bool { return yield(key, v.(*V)) })
 }
 
 // Change applies a change at the master, and records it. It does not block.
-func (m *Map[V]) Change(c Change[V]) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if record := m.changeLocked(c); record != nil {
-		m.o.Log.Record(m.o.Kind, record)
-	}
+//
+// After ErrFull, nothing has changed. Any other error is the refusal of the term: the change is in effect, and is
+// recorded later. To prevent such a change, call statelog.Term.Prepare first.
+func (m Map[V]) Change(c Change[V]) (statelog.Pending, error) { return m.ChangeAs(m.spec.Kind, c) }
+
+// ChangeAs is like Change for a record of another kind with the same name.
+func (m Map[V]) ChangeAs(k *statelog.Kind, c Change[V]) (statelog.Pending, error) {
+	return m.change(k, erase(c))
 }
 
-// RemoveIf removes entries without a record, because every broker applies the deletion of a topic or a group.
-func (m *Map[V]) RemoveIf(match func(key string, v *V) bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	var c Change[V]
-	for key, v := range m.entries {
-		if match(key, v) {
-			c.Removed = append(c.Removed, key)
+// Rewrite replaces each value with the result of next, and reports whether any differs. nil removes the entry. It writes
+// no record, so it is for changes that every broker makes itself. next must not use the map.
+func (m Map[V]) Rewrite(next func(key string, v *V) *V) (changed bool) {
+	return m.rewrite(func(key string, v any) any { return orNil(next(key, v.(*V))) })
+}
+
+// RemoveIf is like Rewrite for the removal of entries, such as those of a deleted topic or group.
+func (m Map[V]) RemoveIf(match func(key string, v *V) bool) {
+	m.rewrite(func(key string, v any) any {
+		if match(key, v.(*V)) {
+			return nil
+		}
+		return v
+	})
+}
+
+// erased returns the functions of the options for values of the type any.
+func (o Options[V]) erased() valueType {
+	l := o.Layout
+	if l.Encode == nil {
+		l = Layout[V]{Encode: encodeLists[V], Decode: decodeLists[V]}
+	}
+	v := valueType{
+		encode: func(c entries) []byte { return l.Encode(typed[V](c)) },
+		decode: func(content []byte) (entries, error) {
+			c, err := l.Decode(content)
+			return erase(c), err
+		},
+	}
+	if l.WriteFile != nil {
+		v.writeFile = func(w *bufio.Writer, all entries) { l.WriteFile(w, typed[V](all)) }
+	}
+	if o.Size != nil {
+		v.size = func(value any) int { return o.Size(value.(*V)) }
+	}
+	if o.Merge != nil {
+		v.merge = func(old, next any) any {
+			before, _ := old.(*V)
+			return orNil(o.Merge(before, next.(*V)))
 		}
 	}
-	m.changeLocked(c)
+	if o.Changed != nil {
+		v.changed = func(c entries) { o.Changed(typed[V](c)) }
+	}
+	return v
 }
 
-// mergeLocked changes only the memory.
-func (m *Map[V]) mergeLocked(c Change[V]) {
-	for _, key := range c.Removed {
-		m.bytes -= m.BytesOf(key, m.entries[key])
-		delete(m.entries, key)
-	}
-	for key, v := range c.Set {
-		if v != nil {
-			m.bytes += m.BytesOf(key, v) - m.BytesOf(key, m.entries[key])
-			m.entries[key] = v
-		}
-	}
-}
-
-// changeLocked applies a change in memory, and queues it for the file. It returns its record, or nil if it is empty.
-func (m *Map[V]) changeLocked(c Change[V]) []byte {
-	if len(c.Removed) == 0 && len(c.Set) == 0 {
+func orNil[V any](v *V) any {
+	if v == nil {
 		return nil
 	}
-	record := javajson.Marshal(&c, javajson.Bare)
-	m.mergeLocked(c)
-	m.file.Append(record)
-	return record
+	return v
 }
 
-func (m *Map[V]) apply(record []byte, _ int64) error {
-	c, err := smalltable.Decode[Change[V]](m.o.Name, record)
-	if err != nil {
-		return err
+func erase[V any](c Change[V]) entries {
+	erased := make(entries, len(c))
+	for key, v := range c {
+		erased[key] = orNil(v)
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.mergeLocked(c)
-	m.file.Append(record)
-	return nil
+	return erased
 }
 
-func (m *Map[V]) page(after string) (page []byte, next string) {
-	all := m.All()
-	part := Change[V]{Set: map[string]*V{}}
-	size := 0
-	for _, key := range slices.Sorted(maps.Keys(all)) {
-		if key <= after {
-			continue
-		}
-		size += m.BytesOf(key, all[key])
-		if size > pageBytes && len(part.Set) > 0 {
-			next = after
-			break
-		}
-		part.Set[key] = all[key]
-		after = key
+func typed[V any](erased entries) Change[V] {
+	c := make(Change[V], len(erased))
+	for key, v := range erased {
+		c[key], _ = v.(*V)
 	}
-	return javajson.Marshal(&part, javajson.Bare), next
-}
-
-func (m *Map[V]) restore(pages [][]byte) error {
-	whole := Change[V]{Set: map[string]*V{}}
-	for _, page := range pages {
-		part, err := smalltable.Decode[Change[V]](m.o.Name, page)
-		if err != nil {
-			return err
-		}
-		maps.Copy(whole.Set, part.Set)
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	whole.Removed = slices.Collect(maps.Keys(m.entries))
-	if len(whole.Removed) > 0 || len(whole.Set) > 0 { // A map that stays empty gets no file.
-		m.mergeLocked(whole)
-		m.file.Replaced()
-	}
-	return nil
-}
-
-func (m *Map[V]) backup(b *state.Backup) {
-	if m.Bytes() > 0 && m.o.Log.Finished() {
-		b.Files[m.fileName()] = m.encode()
-	}
+	return c
 }

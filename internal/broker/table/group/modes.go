@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"maps"
 
-	"github.com/goddard-mq/goddard/internal/broker/table/smalltable"
 	"github.com/goddard-mq/goddard/internal/broker/table/versioned"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
@@ -91,9 +90,9 @@ func (m *Modes) Set(mode protocol.MessageRequestMode) error {
 
 // Apply applies a change of the master (Record) to the modes of a slave.
 func (m *Modes) Apply(record []byte) error {
-	mode, err := smalltable.Decode[protocol.MessageRequestMode]("a request mode", record)
-	if err != nil {
-		return err
+	var mode protocol.MessageRequestMode
+	if err := javajson.Unmarshal(record, &mode); err != nil {
+		return fmt.Errorf("decode a request mode: %w", err)
 	}
 	return m.set(mode)
 }

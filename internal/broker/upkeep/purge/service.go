@@ -31,8 +31,6 @@ type Deps struct {
 	Retries *retry.Owners
 	Pop     *pop.Service
 	Readers *readers.List
-	// Refusal returns why the broker must not change anything now, for example because it is a replica, or nil.
-	Refusal func() *protocol.Error
 }
 
 // Service plans and executes purges at a master. Its methods block, and may be called concurrently.
@@ -113,7 +111,7 @@ func (s *Service) remove(name string, plan *protocol.PurgePlan) error {
 
 // check returns why a topic cannot be purged now, or nil.
 func (s *Service) check(name string) error {
-	if refusal := s.d.Refusal(); refusal != nil {
+	if refusal := s.d.State.Term().Refusal(); refusal != nil {
 		return refusal
 	}
 	refuse := func(reason string) error {

@@ -6,98 +6,64 @@ package purge
 // How purges are saved and copied. See the contract in package state.
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"path/filepath"
 
-	"github.com/goddard-mq/goddard/internal/broker/state"
-	"github.com/goddard-mq/goddard/internal/broker/table/smalltable"
-	"github.com/goddard-mq/goddard/internal/broker/table/versioned"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
+	"github.com/goddard-mq/goddard/internal/broker/state/statemap"
 	"github.com/goddard-mq/goddard/internal/store"
-	"github.com/goddard-mq/goddard/internal/wire/javajson"
 )
 
-const (
-	recordKind  = "purge"
-	fileName    = "purges.json"
-	contentName = "the purges of topics"
-	pageSize    = 20_000 // is the number of topics and queues at which a page ends
-)
-
-// byTopic holds purges by topic name. It is the content of the file, of a page and of a state record. In a state
-// record, a purge without any position removes the topic from the table.
-type byTopic map[string]store.Purge
-
-func (p byTopic) encode() []byte { return javajson.Marshal(p, javajson.Standard) }
-
-func decode(b []byte) (byTopic, error) { return smalltable.Decode[byTopic](contentName, b) }
-
-// table saves and replicates the result of Store.Purges.
+// table saves and replicates the result of Store.Purges, by topic name. Service.purging orders the changes of a master.
 type table struct {
 	*Deps
-	now smalltable.Table[byTopic, byTopic]
+	byTopic statemap.Map[store.Purge]
 }
 
 // open reads the file, and adds the table to the state of the broker.
-func (t *table) open() error {
-	t.now = smalltable.Table[byTopic, byTopic]{
-		FS:      t.FS,
-		Path:    filepath.Join(t.Root, "config", fileName),
-		Content: contentName,
-		Encode:  (*byTopic).encode,
-		Decode:  decode,
-		Merge:   t.merge,
-		Replace: t.replace,
-	}
-	if err := t.now.Open(); err != nil {
-		return fmt.Errorf("read the purges of topics: %w", err)
-	}
-	confineToLog := func() error { return t.confine(t.Store.LogEnd()) }
-	t.State.Add(state.Component{
-		Name:    "purges",
-		Kind:    recordKind,
-		Apply:   t.now.Apply,
-		Page:    t.page,
-		Restore: t.now.Restore,
-		Files:   []string{fileName},
-		Flush:   t.now.Flush,
-		Close:   t.now.Flush,
-		Rebuild: func() error { return errors.New("without the file, purged messages would be delivered again") },
-		Open:    confineToLog,
-		Lead:    confineToLog,
-		Cut:     t.confine,
-		// A topic with a long retention time keeps log files until it is purged.
-		FreesSpace: func(kind string) bool { return kind == recordKind },
+func (t *table) open() (err error) {
+	d := statemap.Deps{Logger: t.Logger, FS: t.FS, Dir: filepath.Join(t.Root, "config"), Term: t.State.Term()}
+	t.byTopic, err = statemap.Open(d, statemap.Options[store.Purge]{
+		Spec:    statemap.Spec{Name: "purges", Kind: statelog.Purge, File: "purges.json", NoJournal: true},
+		Layout:  statemap.Object[store.Purge](),
+		Size:    func(p *store.Purge) int { return 32 * (len(p.KeptFrom) + len(p.Trimmed)) },
+		Merge:   merge,
+		Changed: t.passToStore,
 	})
+	if err != nil {
+		return err
+	}
+	c := t.byTopic.Component()
+	c.Rebuild = func() error { return errors.New("without the file, purged messages would be delivered again") }
+	c.Open = func() error { return t.confine(t.Store.LogEnd()) }
+	c.Lead = c.Open
+	c.Cut = t.confine
+	t.State.Add(c)
 	return nil
 }
 
-// replace returns the table that consists of pages, and passes it to the store.
-func (t *table) replace(old *byTopic, pages []byTopic) *byTopic {
-	all := byTopic{}
-	for _, page := range pages {
-		maps.Copy(all, page)
-	}
-	if len(all)+len(*old) == 0 { // A broker that never had a purge has no file.
-		return old
-	}
-	t.Store.SetPurges(all)
-	return &all
-}
-
-// merge is like replace for a change. An older purge never replaces a newer purge.
-func (t *table) merge(old *byTopic, change byTopic) *byTopic {
-	all := byTopic{}
-	maps.Copy(all, *old)
-	for topic, purge := range change {
-		if purge.End() == 0 {
+func (t *table) passToStore(c statemap.Change[store.Purge]) {
+	all := map[string]store.Purge{}
+	maps.Copy(all, t.Store.Purges())
+	for topic, purge := range c {
+		if purge == nil {
 			delete(all, topic)
 		} else {
-			all[topic] = combine(all[topic], purge)
+			all[topic] = *purge
 		}
 	}
-	return t.replace(old, []byTopic{all})
+	t.Store.SetPurges(all)
+}
+
+// merge keeps an older purge from replacing a newer one. A purge without any position removes the topic from the table.
+func merge(old, next *store.Purge) *store.Purge {
+	if next.End() == 0 {
+		return nil
+	}
+	return new(combine(*cmp.Or(old, new(store.Purge)), *next))
 }
 
 // combine returns the purge that removes the messages of two purges. For a queue in which both end at the same position, it
@@ -132,49 +98,35 @@ func combine(other, preferred store.Purge) store.Purge {
 // may be in effect, and may be lost in a failover. If the topic already has a newer purge, commit writes that purge
 // again, because its first record may not be committed.
 func (t *table) commit(topic string, purge store.Purge) error {
-	if err := t.State.StartRecording(); err != nil {
+	if err := t.State.Term().Prepare(statelog.Purge); err != nil {
 		return err
 	}
 	change := t.obsolete()
-	t.now.Changing.Lock()
-	change[topic] = combine(purge, t.Store.Purges()[topic])
-	t.now.Store(t.merge(t.now.Load(), change))
-	wait := t.State.RecordAndWait(recordKind, change.encode())
-	t.now.Changing.Unlock()
-	if err := wait(); err != nil {
+	change[topic] = new(combine(purge, t.Store.Purges()[topic]))
+	record, err := t.byTopic.Change(change)
+	if err != nil {
+		return err
+	}
+	if err := record.Wait(); err != nil {
 		return err
 	}
 	if err := t.Store.Sync(); err != nil {
 		return fmt.Errorf("save the purge of topic %s: %w", topic, err)
 	}
-	return t.now.Flush()
+	return t.byTopic.Flush()
 }
 
 // obsolete returns a change that removes the deleted topics whose purged messages have left the log. An existing topic
 // keeps its entry, because the tier or the log of a replica may still have the messages.
-func (t *table) obsolete() byTopic {
-	change := byTopic{}
+func (t *table) obsolete() statemap.Change[store.Purge] {
+	change := statemap.Change[store.Purge]{}
 	begin, _ := t.Store.LogRange()
 	for topic, purge := range t.Store.Purges() {
 		if purge.End() <= begin && !t.Topics.Exists(topic) {
-			change[topic] = store.Purge{}
+			change[topic] = nil
 		}
 	}
 	return change
-}
-
-func (t *table) page(after string) (page []byte, next string) {
-	part := byTopic{}
-	size := 0
-	versioned.PageOf(t.Store.Purges(), after, func(topic string, purge store.Purge) bool {
-		part[topic] = purge
-		size += 1 + len(purge.KeptFrom)
-		if size >= pageSize {
-			next = topic // A full page is always followed by another, which may be empty.
-		}
-		return next != ""
-	})
-	return part.encode(), next
 }
 
 // confine lowers the purge positions that lie beyond the physical offset end, from which the log may continue with new
@@ -183,28 +135,23 @@ func (t *table) page(after string) (page []byte, next string) {
 // For example, a topic is purged up to position 1000, and after a power cut the log ends at 900. The position becomes
 // 900, so that new messages between 900 and 1000 are not hidden.
 func (t *table) confine(end int64) error {
-	t.now.Changing.Lock()
-	all := maps.Clone(t.Store.Purges())
-	lowered := false
-	for topic, purge := range all {
-		if purge.End() > end {
-			purge.Position = min(purge.Position, end)
-			purge.Trimmed = maps.Clone(purge.Trimmed)
-			for id, position := range purge.Trimmed {
-				purge.Trimmed[id] = min(position, end)
-			}
-			all[topic] = purge
-			lowered = true
+	lowered := t.byTopic.Rewrite(func(_ string, old *store.Purge) *store.Purge {
+		if old.End() <= end {
+			return old
 		}
-	}
+		purge := *old
+		purge.Position = min(purge.Position, end)
+		purge.Trimmed = maps.Clone(purge.Trimmed)
+		for id, position := range purge.Trimmed {
+			purge.Trimmed[id] = min(position, end)
+		}
+		return &purge
+	})
 	if !lowered {
-		t.now.Changing.Unlock()
 		return nil
 	}
-	t.now.Store(t.replace(t.now.Load(), []byTopic{all}))
-	t.now.Changing.Unlock()
 	// The log of a slave may only be lagging behind, so a slave asks its master for the table again. If the master
 	// still has a higher position, that position is correct, and the slave returns to it.
 	t.State.CopyAgain()
-	return t.now.Flush()
+	return t.byTopic.Flush()
 }

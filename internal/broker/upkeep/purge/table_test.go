@@ -4,25 +4,28 @@
 package purge
 
 import (
+	"cmp"
 	"maps"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/broker/state/statemap"
 	"github.com/goddard-mq/goddard/internal/store"
 )
 
 func FuzzDecode(f *testing.F) {
-	f.Add(byTopic{"orders": {Position: 7, KeptFrom: map[int32]int64{0: 2, 3: 1}}, "deleted": {}}.encode())
+	layout := statemap.Object[store.Purge]()
+	f.Add(layout.Encode(statemap.Change[store.Purge]{"orders": {Position: 7, KeptFrom: map[int32]int64{0: 2, 3: 1}}, "deleted": nil}))
 	f.Add([]byte(`{"orders":null}`))
 	f.Fuzz(func(t *testing.T, content []byte) {
-		purges, err := decode(content)
+		purges, err := layout.Decode(content)
 		if err != nil {
 			return
 		}
 		for _, purge := range purges {
-			want := byTopic{"topic": purge}
-			got, err := decode(want.encode())
-			if err != nil || !maps.EqualFunc(got, want, samePurge) {
-				t.Errorf("%v was decoded as %v: %v", want, got, err)
+			got, err := layout.Decode(layout.Encode(statemap.Change[store.Purge]{"topic": purge}))
+			none := new(store.Purge)
+			if err != nil || len(got) != 1 || !samePurge(*cmp.Or(got["topic"], none), *cmp.Or(purge, none)) {
+				t.Errorf("%v was decoded as %v: %v", purge, got, err)
 			}
 		}
 	})

@@ -19,6 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/state/inventory"
 	"github.com/goddard-mq/goddard/internal/broker/state/learnt"
+	"github.com/goddard-mq/goddard/internal/broker/state/statemap"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
@@ -48,8 +49,6 @@ type Parts struct {
 
 	// RetryOwners has the owners of each retry topic.
 	RetryOwners map[string][]protocol.RetryOwner
-	// SubgroupRefusal, if set, is the result of each change of the subgroups.
-	SubgroupRefusal *protocol.Error
 
 	log         logText
 	lanes       lanes
@@ -159,17 +158,9 @@ func (p *Parts) lead() {
 		State:       p.State,
 		Store:       p.Store,
 		GroupExists: p.Groups.Exists,
-		Refusal:     func() *protocol.Error { return p.SubgroupRefusal },
 	})
 	p.Must(err)
-	p.Learnt = learnt.Open(learnt.Deps{
-		Logger:  p.Logger,
-		FS:      p.Disk,
-		Dir:     "/data/config",
-		Format:  format,
-		State:   p.State,
-		Refusal: func() *protocol.Error { return nil },
-	})
+	p.Learnt = learnt.Open(statemap.Deps{Logger: p.Logger, FS: p.Disk, Dir: "/data/config", Term: p.State.Term()}, p.State)
 	p.Must(p.State.Open(p.Store))
 	p.Cleanup(func() { p.Must(p.State.Close()) })
 	p.Must(p.State.Lead())

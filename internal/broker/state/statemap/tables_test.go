@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-package smalltable_test
+package statemap_test
 
 import (
 	"errors"
@@ -11,8 +11,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/broker/consume/coordinate"
+	"github.com/goddard-mq/goddard/internal/broker/consume/rollout"
 	"github.com/goddard-mq/goddard/internal/broker/consume/subgroup"
 	"github.com/goddard-mq/goddard/internal/broker/replica/cutover"
+	"github.com/goddard-mq/goddard/internal/broker/replica/metasync"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
@@ -42,13 +45,25 @@ func wantBytes(t *testing.T, what string, got []byte, want string) {
 func openTable(t *testing.T, disk vfs.FS, name string) (c *state.Component, err error) {
 	s := newState(t)
 	builtIn := len(s.Probe().Components())
+	d := newLog(t, nil).deps(disk)
 	switch name {
-	case "cutover":
-		_, err = cutover.Open(cutover.Deps{FS: disk, Root: "/", State: s})
+	case "cutover", "lostTails":
+		_, err = cutover.Open(cutover.Deps{Logger: d.Logger, FS: disk, Root: "/", State: s})
 	case "subgroups":
-		_, err = subgroup.Open(subgroup.Deps{FS: disk, Root: "/", State: s})
+		_, err = subgroup.Open(subgroup.Deps{Logger: d.Logger, FS: disk, Root: "/", State: s})
 	case "purges":
-		_, err = purge.Open(purge.Deps{FS: disk, Root: "/", State: s, Store: openStore(t)})
+		_, err = purge.Open(purge.Deps{Logger: d.Logger, FS: disk, Root: "/", State: s, Store: openStore(t)})
+	case "agreed":
+		s.Add(metasync.OpenAgreements(d, nil).Component())
+	case "coordinatedGroups":
+		s.Add(coordinate.OpenSaved(d).Component())
+	case "offsetNotes":
+		s.Add(coordinate.OpenNotes(d).Component())
+	case "filterRollouts":
+		s.Add(rollout.OpenMemory(d).Component(nil))
+	}
+	if name == "lostTails" { // It follows the fence.
+		builtIn++
 	}
 	if err != nil {
 		return nil, err
@@ -165,10 +180,10 @@ func TestFilesOfSmallTables(t *testing.T) {
 
 func TestPagesOfSmallTables(t *testing.T) {
 	t.Parallel()
-	purges := func(prefix string) string {
+	purges := func(prefix string, count int) string {
 		var entries []string
-		for i := range 10_000 {
-			entries = append(entries, fmt.Sprintf(`"%s%04d":{"keptFrom":{"0":2},"position":1}`, prefix, i))
+		for i := range count {
+			entries = append(entries, fmt.Sprintf(`"%s%05d":{"keptFrom":{"0":2},"position":1}`, prefix, i))
 		}
 		return "{" + strings.Join(entries, ",") + "}"
 	}
@@ -177,7 +192,7 @@ func TestPagesOfSmallTables(t *testing.T) {
 		return fmt.Sprintf(`{"subgroups":[{"base":"G","data":%q,"kind":"lane","name":%q,"start":1}]}`, data, name)
 	}
 	for name, want := range map[string][]struct{ page, next string }{
-		"purges":    {{purges("a"), "a9999"}, {purges("b"), "b9999"}, {"{}", ""}},
+		"purges":    {{purges("a", 12_633), "a12632"}, {purges("b", 10_000), ""}},
 		"subgroups": {{subgroups("a"), "a"}, {subgroups("b"), ""}},
 	} {
 		c, err := openTable(t, faultfs.NewDisk(), name)
