@@ -28,6 +28,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/queueread"
 	"github.com/goddard-mq/goddard/internal/broker/consume/readers"
 	"github.com/goddard-mq/goddard/internal/broker/consume/rollout"
+	"github.com/goddard-mq/goddard/internal/broker/consume/rollout/memory"
 	"github.com/goddard-mq/goddard/internal/broker/consume/subgroup"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
@@ -171,7 +172,7 @@ func (b *Broker) fetchRoute(ctx context.Context, topic string) (*protocol.TopicR
 
 // createPermits creates the rules that decide what pulls and pops may get.
 func (b *Broker) createPermits(_ context.Context, d *Deps) error {
-	memory := rollout.OpenMemory(b.mapDeps(d))
+	filters := memory.Open(b.mapDeps(d))
 	rollouts := rollout.New(rollout.Deps{
 		Logger:  b.log,
 		Groups:  b.groups,
@@ -179,7 +180,7 @@ func (b *Broker) createPermits(_ context.Context, d *Deps) error {
 		Timeout: func() time.Duration { return b.cfg.Load().Filter.RolloutTimeout },
 		Leads:   b.state.Leads,
 		Filter:  b.newReadFilters().ForStore,
-		Memory:  memory,
+		Memory:  filters,
 
 		Topics:        b.topics,
 		Store:         b.store,
@@ -187,7 +188,7 @@ func (b *Broker) createPermits(_ context.Context, d *Deps) error {
 		PropertyLimit: func() int { return b.cfg.Load().Store.PropertyLimit() },
 		DeadLetter:    b.metrics.DeadLetters.Inc,
 	})
-	b.state.Add(memory.Component(rollouts))
+	b.state.Add(filters.Component(rollouts))
 	b.permits = &permit.Rules{
 		Store:    b.store,
 		Rates:    b.rates,

@@ -9,11 +9,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -169,6 +171,11 @@ func TestPurgeUnblocksAnOrderedQueue(t *testing.T) {
 	})
 }
 
+func purgesOf(s *state.State) *state.Component {
+	all := s.Probe().Components()
+	return all[slices.IndexFunc(all, func(c *state.Component) bool { return c.Kind == statelog.Purge.Name })]
+}
+
 func TestPurgeBeyondTheLogSparesNewMessages(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		r := start(t)
@@ -180,7 +187,10 @@ func TestPurgeBeyondTheLogSparesNewMessages(t *testing.T) {
 		r.success(protocol.PurgeTopic, request)
 
 		// The broker with the shorter log has copied the table, and then its log continues with another message.
-		shorter.Probe().Store.SetPurges(r.Probe().Store.Purges())
+		page, _ := purgesOf(r.Probe().State).Page("")
+		if err := purgesOf(shorter.Probe().State).Restore([][]byte{page}); err != nil {
+			t.Fatal(err)
+		}
 		shorter.hasRange(topic, 1, 1)
 		shorter.Probe().State.Cut(shorter.Probe().Store.LogEnd())
 		time.Sleep(time.Second)
@@ -191,7 +201,9 @@ func TestPurgeBeyondTheLogSparesNewMessages(t *testing.T) {
 		shorter.hasRange(topic, 1, 2)
 
 		// The next master does not have the purge at all.
-		shorter.Probe().Store.SetPurges(map[string]store.Purge{})
+		if err := purgesOf(shorter.Probe().State).Restore(nil); err != nil {
+			t.Fatal(err)
+		}
 		shorter.hasRange(topic, 0, 2)
 	})
 }

@@ -3,203 +3,35 @@
 
 package rollout
 
-import (
-	"cmp"
-	"context"
-	"log/slog"
-	"maps"
-	"slices"
-	"sync/atomic"
-	"time"
+import "github.com/goddard-mq/goddard/internal/wire/protocol"
 
-	"github.com/goddard-mq/goddard/internal/broker/background"
-	"github.com/goddard-mq/goddard/internal/broker/state"
-	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
-	"github.com/goddard-mq/goddard/internal/broker/state/statemap"
-	"github.com/goddard-mq/goddard/internal/observe/faultlog"
-	"github.com/goddard-mq/goddard/internal/wire/protocol"
-)
+// Memory keeps the different filters through a restart or a failover. Its methods must not block.
+type Memory interface {
+	// Begun is called when the filters of another group differ.
+	Begun()
+	// Awaited returns the filters of the members that may still return.
+	Awaited(group, topic string) []*protocol.SubscriptionData
+}
 
-const (
-	// returnTime is the time within which the members of a group find a new master. A client refreshes its routes every
-	// 30 s, and sends a heartbeat every 30 s.
-	returnTime = time.Minute
-	// maxStoredBytes limits the texts of all stored filters.
-	maxStoredBytes = 1 << 20
-)
-
-// storedFilter is the filter of a member of a group whose filters differ.
-type storedFilter struct {
+// MemberFilter is the filter of a member of a group whose filters differ.
+type MemberFilter struct {
 	Group      string `json:"group"`
 	Topic      string `json:"topic"`
 	Type       string `json:"type"`
 	Expression string `json:"expression"`
 }
 
-// storedFilters is the content of the file, of a page and of a state record.
-type storedFilters struct {
-	Filters []storedFilter `json:"filters"`
-}
-
-// Memory stores the filters of the groups whose members differ. After a restart or a failover, these filters count for
-// returnTime as if their members were present. Otherwise the first member that returns would seem to be alone.
-//
-// A lost file does not keep a broker from working, so errors of the disk are only logged.
-type Memory struct {
-	log     *slog.Logger
-	term    *statelog.Term
-	table   statemap.Value[storedFilters]
-	unsaved faultlog.Fault
-	// begun signals that the filters of another group differ.
-	begun chan struct{}
-	// awaited is nil unless members may still return.
-	awaited atomic.Pointer[awaited]
-}
-
-type awaited struct {
-	filters map[subscription][]*protocol.SubscriptionData
-	until   time.Time
-}
-
-// OpenMemory reads the file, if it exists.
-func OpenMemory(d statemap.Deps) *Memory {
-	m := &Memory{log: d.Logger, term: d.Term, begun: make(chan struct{}, 1)}
-	spec := statemap.Spec{Name: "filters of rolling deployments", Kind: statelog.Rollouts, File: "filterRollouts.json"}
-	m.table = statemap.OpenOptionalValue[storedFilters](d, spec)
-	m.await()
-	return m
-}
-
-// Component returns the filters that s finds as a part of the broker's state. Each change is saved at once. The file
-// matters only for returnTime, so neither the inventory nor a backup has it.
-func (m *Memory) Component(s *Service) state.Component {
-	stored := m.table.Component()
-	return state.Component{
-		Name: stored.Name,
-		Kind: stored.Kind,
-		Page: stored.Page,
-		Apply: func(record []byte, physicalOffset int64) error {
-			defer m.save()
-			return stored.Apply(record, physicalOffset)
-		},
-		Restore: func(pages [][]byte) error {
-			defer m.save()
-			if len(pages) == 0 {
-				m.table.Store(nil)
-			}
-			return stored.Restore(pages)
-		},
-		Lead: func() error {
-			m.await()
-			return nil
-		},
-		Run: func(ctx context.Context) error { return m.run(ctx, s) },
-	}
-}
-
-// await begins to wait for the members that the last master had.
-func (m *Memory) await() {
-	a := &awaited{filters: map[subscription][]*protocol.SubscriptionData{}, until: time.Now().Add(returnTime)}
-	for _, f := range m.table.Load().Filters {
-		key := subscription{f.Group, f.Topic}
-		sub := &protocol.SubscriptionData{Topic: f.Topic, ExpressionType: f.Type, SubString: f.Expression}
-		a.filters[key] = append(a.filters[key], sub)
-	}
-	if len(a.filters) == 0 {
-		a = nil
-	}
-	m.awaited.Store(a)
-}
-
-// awaitedFilters returns the filters of the members that may still return. The receiver may be nil.
-func (m *Memory) awaitedFilters(key subscription) []*protocol.SubscriptionData {
-	if m == nil {
-		return nil
-	}
-	a := m.awaited.Load()
-	if a == nil {
-		return nil
-	}
-	if time.Now().After(a.until) {
-		m.awaited.CompareAndSwap(a, nil)
-		return nil
-	}
-	return a.filters[key]
-}
-
-func (m *Memory) save() {
-	if err := m.table.Flush(); err != nil {
-		m.unsaved.FailedBecause(m.log, slog.LevelWarn, "a restart during a change of filters may skip messages", err)
-	}
-}
-
-// run stores the different filters that s finds at a master, until ctx ends.
-//
-// A filter stays for returnTime after its member has left, because members also leave when the broker stops.
-func (m *Memory) run(ctx context.Context, s *Service) error {
-	seen := map[storedFilter]time.Time{}
-	for _, f := range m.table.Load().Filters {
-		seen[f] = time.Now()
-	}
-	unrecorded := false
-	for ctx.Err() == nil {
-		now := time.Now()
-		for _, f := range s.presentFilters() {
-			seen[f] = now
-		}
-		maps.DeleteFunc(seen, func(_ storedFilter, at time.Time) bool { return now.Sub(at) > returnTime })
-		if filters := fitting(seen); !slices.Equal(filters, m.table.Load().Filters) {
-			m.table.Store(&storedFilters{filters})
-			unrecorded = true
-		}
-		m.save()
-		if unrecorded {
-			unrecorded = !m.record()
-		}
-		pause := sweepPause
-		if len(seen) == 0 && !unrecorded && len(s.subscriptions()) == 0 {
-			pause = time.Hour
-		}
-		background.Wait(ctx, pause, m.begun)
-	}
-	return nil
-}
-
-// record writes all filters to the log. It may block, and returns false if it must be called again later.
-func (m *Memory) record() (done bool) {
-	// A master without slaves keeps its format. Until the upgrade is finished, a slave relies on the members that it inherits.
-	if !m.term.Recording() || !m.term.Finished(statelog.Rollouts) {
-		return true
-	}
-	return m.term.Prepare(statelog.Rollouts) == nil && m.table.Record(statelog.Rollouts).Refused() == nil
-}
-
-// fitting returns the sorted filters, up to maxStoredBytes.
-func fitting(seen map[storedFilter]time.Time) []storedFilter {
-	filters := slices.SortedFunc(maps.Keys(seen), func(a, b storedFilter) int {
-		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Type, b.Type),
-			cmp.Compare(a.Expression, b.Expression))
-	})
-	room := maxStoredBytes
-	for i, f := range filters {
-		room -= len(f.Group) + len(f.Topic) + len(f.Type) + len(f.Expression)
-		if room < 0 {
-			return filters[:i]
-		}
-	}
-	return filters
-}
-
-// presentFilters returns the filters of the members of all groups whose filters differ.
-func (s *Service) presentFilters() (filters []storedFilter) {
-	for _, key := range s.subscriptions() {
+// MemberFilters returns the filters of the members of all groups whose filters differ, and the number of rollouts.
+func (s *Service) MemberFilters() (filters []MemberFilter, rollouts int) {
+	keys := s.subscriptions()
+	for _, key := range keys {
 		g := s.d.Groups.Get(key.group)
 		if g == nil {
 			continue
 		}
 		for _, sub := range s.d.Members.Consumers(key.group).DifferentFilters(g, key.topic) {
-			filters = append(filters, storedFilter{key.group, key.topic, sub.ExpressionType, sub.SubString})
+			filters = append(filters, MemberFilter{key.group, key.topic, sub.ExpressionType, sub.SubString})
 		}
 	}
-	return filters
+	return filters, len(keys)
 }

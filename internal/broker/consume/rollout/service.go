@@ -46,7 +46,7 @@ type Deps struct {
 	// Filter returns the filter for an expression, or nil if all messages match.
 	Filter func(group, topic, kind, expression string) (store.Filter, error)
 	// Memory is nil if no filters are stored.
-	Memory *Memory
+	Memory Memory
 }
 
 // Service tracks the consumer groups whose members have different filters. Its methods may be called concurrently.
@@ -119,7 +119,7 @@ func (s *Service) Find(g *group.Config, topic string) *Mismatch {
 		s.rollouts[key] = r
 		background.Notify(s.wake)
 		if s.d.Memory != nil {
-			background.Notify(s.d.Memory.begun)
+			s.d.Memory.Begun()
 		}
 	}
 	left := timeout - time.Since(r.since)
@@ -159,9 +159,8 @@ func (s *Service) differentFilters(g *group.Config, topic string) (filters []sto
 	}
 	members := s.d.Members.Consumers(g.GroupName)
 	subscriptions := members.DifferentFilters(g, topic)
-	awaited := s.d.Memory.awaitedFilters(subscription{g.GroupName, topic})
-	if awaited != nil && (members == nil || members.Model != protocol.Broadcasting) {
-		subscriptions = append(subscriptions, awaited...)
+	if s.d.Memory != nil && (members == nil || members.Model != protocol.Broadcasting) {
+		subscriptions = append(subscriptions, s.d.Memory.Awaited(g.GroupName, topic)...)
 	}
 	if subscriptions == nil || g.DeliversToAll() {
 		return nil

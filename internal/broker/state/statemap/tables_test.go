@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/coordinate"
-	"github.com/goddard-mq/goddard/internal/broker/consume/rollout"
+	"github.com/goddard-mq/goddard/internal/broker/consume/rollout/memory"
 	"github.com/goddard-mq/goddard/internal/broker/consume/subgroup"
 	"github.com/goddard-mq/goddard/internal/broker/replica/cutover"
 	"github.com/goddard-mq/goddard/internal/broker/replica/metasync"
@@ -60,7 +60,7 @@ func openTable(t *testing.T, disk vfs.FS, name string) (c *state.Component, err 
 	case "offsetNotes":
 		s.Add(coordinate.OpenNotes(d).Component())
 	case "filterRollouts":
-		s.Add(rollout.OpenMemory(d).Component(nil))
+		s.Add(memory.Open(d).Component(nil))
 	}
 	if name == "lostTails" { // It follows the fence.
 		builtIn++
