@@ -177,7 +177,6 @@ func TestNothingIsSavedBeforeTheUpgradeIsFinished(t *testing.T) {
 	run(t, func(t *testing.T, f *fixture) {
 		format, err := dataformat.Open(dataformat.Options{FS: faultfs.NewDisk(), Root: "/"})
 		f.want(nil, err)
-		format.Finish(dataformat.Full)
 		f.log = newLog(t, format)
 		f.restart()
 		f.want(nil, f.Leave(as(f.settle(request("", ""))[0])))
