@@ -91,7 +91,7 @@ func (b *Broker) createCompactor(_ context.Context, d *Deps) error {
 				to.Files[compactfile.CatalogName] = catalog
 			}
 		},
-		FreesSpace: func(kind string) bool { return kind == statelog.Topic.Name && c.Keeping() }, // the topic may be deleted
+		KeepsLog: c.Keeping,
 	})
 	return nil
 }
@@ -361,9 +361,7 @@ func (b *Broker) openTier(_ context.Context, d *Deps) (err error) {
 				to.Files[file], to.Contents.Objects = catalog, append(to.Contents.Objects, objects...)
 			}
 		},
-		FreesSpace: func(kind string) bool {
-			return kind == statelog.Topic.Name && t.Keeping() // the topic may be deleted, or lose its attribute
-		},
+		KeepsLog: t.Keeping,
 	})
 	return nil
 }

@@ -148,9 +148,9 @@ type Component struct {
 	// Move appends the needed records that j selects to the log again, so that the result of Needs can pass their old
 	// positions. It is called only at the master, and may block.
 	Move func(ctx context.Context, j *relocate.Job) error
-	// FreesSpace reports whether state records of a kind must be written even if the disk is full, because log files
-	// can be removed only after them. It is also asked about the kinds of other components, and must not block.
-	FreesSpace func(kind string) bool
+	// KeepsLog reports whether the component keeps log files for a topic. Changes of topics are then written even on a full
+	// disk, because a deletion or a new attribute may free these files. It must not block.
+	KeepsLog func() bool
 	// Expired is called in every role after retention has removed messages. It may block.
 	Expired func(r []store.Removal, why store.Cause)
 	// Unreadable is called in every role when a reader skips damaged messages, but never before Open. It must not block.

@@ -109,9 +109,9 @@ func (s ForStore) Cleaned() {
 }
 
 func (s ForStore) FreesSpace(content []byte) bool {
-	if k := statelog.KindOf(content); k != nil && k.FreesSpace {
-		return true
+	k := statelog.KindOf(content)
+	if k == statelog.Topic {
+		return slices.ContainsFunc(s.components(), func(c *Component) bool { return c.KeepsLog != nil && c.KeepsLog() })
 	}
-	kind, _ := statelog.Decode(content)
-	return slices.ContainsFunc(s.components(), func(c *Component) bool { return c.FreesSpace != nil && c.FreesSpace(kind) })
+	return k != nil && k.FreesSpace
 }
