@@ -337,14 +337,10 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 	}
 	b.view.Light = newLightLag(b.view, b.state, b.role.Leads)
 	tables := &groupcheck.Tables{
+		Core:        b.core(),
 		Broker:      b.cfg.Load().Identity.Name,
 		Master:      b.role.IsMaster,
-		Topics:      b.topics,
-		Groups:      b.groups,
-		Members:     b.members,
 		Locks:       b.locks,
-		Offsets:     b.offsets,
-		Store:       b.store,
 		Readers:     b.readers,
 		Pops:        b.view.Pops,
 		Unordered:   b.pop.Unordered,

@@ -103,7 +103,7 @@ func (b *Broker) requireFinished(format int) error {
 	switch {
 	case b.format.Finished() < format:
 		return dataformat.ErrNotFinished
-	case b.refusal() == nil && !b.mirrors():
+	case b.state.Term().Refusal() == nil && !b.mirrors():
 		return b.format.Require(format)
 	}
 	return nil

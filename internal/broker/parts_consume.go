@@ -44,15 +44,10 @@ import (
 func (b *Broker) createBroadcasts(_ context.Context, d *Deps) error {
 	now := d.Clock.Now
 	s := broadcast.New(broadcast.Deps{
-		Logger:      b.log,
-		Groups:      b.groups,
-		Clients:     b.members,
-		Offsets:     b.offsets,
-		Subgroups:   b.subgroups,
-		Learnt:      b.learnt,
-		Store:       b.store,
-		Now:         func() int64 { return now().UnixMilli() },
-		SaveOffsets: b.state.SaveOffsets,
+		Core:      b.core(),
+		Subgroups: b.subgroups,
+		Learnt:    b.learnt,
+		Now:       func() int64 { return now().UnixMilli() },
 
 		MemberExpiry: func() time.Duration { return b.cfg.Load().Groups.MemberExpiry },
 	})
@@ -87,13 +82,9 @@ func (b *Broker) hasProgress(name string) bool {
 // createInOrder creates the part that remembers which groups read in order.
 func (b *Broker) createInOrder(context.Context, *Deps) error {
 	b.inOrder = inorder.New(inorder.Deps{
-		Learnt:  b.learnt,
-		Topics:  b.topics,
-		Groups:  b.groups,
-		Offsets: b.offsets,
-		Locks:   b.locks,
-		Leads:   b.state.Leads,
-		Refusal: b.refusal,
+		Core:   b.core(),
+		Learnt: b.learnt,
+		Locks:  b.locks,
 	})
 	b.state.Add(state.Component{Name: "groups that read in order", Lead: b.inOrder.Lead, Run: b.inOrder.Run})
 	return nil
@@ -102,23 +93,15 @@ func (b *Broker) createInOrder(context.Context, *Deps) error {
 // openCanary opens the service for consumer lanes.
 func (b *Broker) openCanary(context.Context, *Deps) error {
 	b.canary = canary.Open(canary.Deps{
-		Logger:        b.log,
-		State:         b.state,
-		Store:         b.store,
+		Core:          b.core(),
 		Subgroups:     b.subgroups,
-		Topics:        b.topics,
-		Groups:        b.groups,
-		Members:       b.members,
 		InOrder:       b.inOrder,
-		Format:        b.format,
-		Offsets:       b.offsets,
 		Retries:       b.retries,
 		Delay:         b.delay,
 		Timers:        b.timers,
 		Compile:       b.expressions.Compile,
 		StoreHost:     b.storeHost,
 		PropertyLimit: func() int { return b.cfg.Load().Store.PropertyLimit() },
-		Refusal:       b.refusal,
 		Returned:      func(messages int) { b.metrics.LaneReturns.Add(float64(messages)) },
 	})
 	return nil
@@ -144,7 +127,7 @@ func (b *Broker) createGrowth(context.Context, *Deps) error {
 			if b.mirrors() {
 				return errors.New("the source of the mirror advances the growth")
 			}
-			if refusal := b.refusal(); refusal != nil {
+			if refusal := b.state.Term().Refusal(); refusal != nil {
 				return refusal
 			}
 			return b.requireFinished(dataformat.V10)
@@ -345,13 +328,9 @@ func (b *Broker) isMemberID(group, client string) bool {
 // openSubgroups opens the table of the parts of consumer groups that have their own progress.
 func (b *Broker) openSubgroups(_ context.Context, d *Deps) (err error) {
 	b.subgroups, err = subgroup.Open(subgroup.Deps{
-		Logger:      b.log,
-		FS:          d.FS,
-		Root:        b.cfg.Load().Store.Root,
-		Format:      b.format,
-		State:       b.state,
-		Store:       b.store,
-		GroupExists: b.groups.Exists,
+		Core: b.core(),
+		FS:   d.FS,
+		Root: b.cfg.Load().Store.Root,
 	})
 	return err
 }
@@ -412,15 +391,9 @@ func (b *Broker) connectReaders(context.Context, *Deps) error {
 // createFirstGroups creates the rule by which the first group of a topic gets its stored messages.
 func (b *Broker) createFirstGroups(context.Context, *Deps) error {
 	b.firstGroups = firstgroup.New(firstgroup.Deps{
-		State:   b.state,
-		Store:   b.store,
-		Format:  b.format,
+		Core:    b.core(),
 		Learnt:  b.learnt,
-		Topics:  b.topics,
-		Offsets: b.offsets,
-		Members: b.members,
 		Enabled: func() bool { return b.cfg.Load().Store.Retention.HoldUnread },
-		Refusal: b.refusal,
 	})
 	return nil
 }
@@ -428,18 +401,10 @@ func (b *Broker) createFirstGroups(context.Context, *Deps) error {
 // createStarter creates the part that gives consumer groups their offsets in new queues.
 func (b *Broker) createStarter(_ context.Context, d *Deps) error {
 	b.newQueues = newqueue.New(newqueue.Deps{
-		Logger:     b.log,
-		State:      b.state,
-		Store:      b.store,
-		Topics:     b.topics,
-		Offsets:    b.offsets,
-		Format:     b.format,
+		Core:       b.core(),
 		Learnt:     b.learnt,
 		Alone:      func() bool { return len(b.cfg.Load().Names.Addrs) == 0 },
 		Readers:    b.peers(d).Readers,
-		Refusal:    b.refusal,
-		Groups:     b.groups,
-		Members:    b.members,
 		Local:      b.readers,
 		Broadcasts: b.broadcasts,
 		Adopt: func(topic string, past *protocol.TopicReaders) {
@@ -449,7 +414,7 @@ func (b *Broker) createStarter(_ context.Context, d *Deps) error {
 			b.bindings.Adopt(topic, past.Namespaces)
 		},
 		Define: func(c *group.Config) error {
-			if refusal := b.refusal(); refusal != nil {
+			if refusal := b.state.Term().Refusal(); refusal != nil {
 				return refusal
 			}
 			return b.newGroupHandler().Define(c)

@@ -91,7 +91,7 @@ func (b *Broker) createCoordinator(_ context.Context, d *Deps) error {
 
 // coordinatorRefusal returns why the broker serves no coordinated group now, or nil.
 func (b *Broker) coordinatorRefusal() error {
-	if refusal := b.refusal(); refusal != nil {
+	if refusal := b.state.Term().Refusal(); refusal != nil {
 		return protocol.Errorf(protocol.ServiceNotAvailable, "%s", refusal.Remark)
 	}
 	if !b.role.Leads() {

@@ -86,12 +86,9 @@ func (b *Broker) timeChosen() bool {
 // createClosingQueues creates the part that removes queues when they are consumed.
 func (b *Broker) createClosingQueues(context.Context, *Deps) error {
 	b.losses.queues = lossguard.NewQueues(lossguard.QueuesDeps{
-		Logger:  b.log,
-		Store:   b.store,
-		Topics:  b.topics,
+		Core:    b.core(),
 		Readers: b.readers,
 		Refuses: b.refusesLoss,
-		Refusal: b.refusal,
 	})
 	b.state.Add(state.Component{Name: "closed queues", Run: b.losses.queues.Run})
 	return nil
@@ -135,10 +132,7 @@ func (b *Broker) newStallChecker() *stallcheck.Checker {
 		return stallcheck.Rules{HoldsUnread: c.Store.Retention.HoldUnread, WaitsForFilters: c.Filter.RolloutTimeout > 0}
 	}
 	return &stallcheck.Checker{
-		Store:         b.store,
-		Topics:        b.topics,
-		Groups:        b.groups,
-		Members:       b.members,
+		Core:          b.core(),
 		FileBytes:     b.cfg.Load().Store.LogFileBytes,
 		Unread:        b.readers.Unread,
 		FiltersDiffer: b.permits.Rollouts.FiltersDiffer,

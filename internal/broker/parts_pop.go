@@ -27,15 +27,10 @@ func (b *Broker) openPop(_ context.Context, d *Deps) error {
 	now, filters := d.Clock.Now, b.newReadFilters()
 	ip := b.cfg.Load().Identity.IP
 	s, err := pop.Open(pop.Deps{
-		Logger:        b.log,
+		Core:          b.core(),
 		FS:            d.FS,
 		Root:          b.cfg.Load().Store.Root,
-		Topics:        b.topics,
-		Groups:        b.groups,
-		Members:       b.members,
-		Offsets:       b.offsets,
 		Retries:       b.retries,
-		Store:         b.store,
 		Stats:         b.stats,
 		Permits:       b.permits,
 		Divider:       b.canary.Divider(),
@@ -43,8 +38,6 @@ func (b *Broker) openPop(_ context.Context, d *Deps) error {
 		First:         b.firstGroups,
 		Broadcast:     b.broadcasts,
 		Traces:        b.newPopTraces(),
-		State:         b.state,
-		Term:          b.state.Term(),
 		StoresHolders: func() bool { return b.format.Require(dataformat.Full) == nil },
 
 		Now:    func() int64 { return now().UnixMilli() },

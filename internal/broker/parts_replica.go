@@ -118,8 +118,10 @@ func (b *Broker) createRole(d *Deps, forStore *store.Deps) (err error) {
 func (b *Broker) openCutover(_ context.Context, d *Deps) (err error) {
 	started := b.cfg.Load()
 	b.cutover, err = cutover.Open(cutover.Deps{
-		Logger: b.log, FS: d.FS, Root: b.cfg.Load().Store.Root, State: b.state, Store: b.store,
-		Topics: b.topics, Offsets: b.offsets, Members: b.members, Locate: b.transactions.Locate,
+		Core:     b.core(),
+		FS:       d.FS,
+		Root:     b.cfg.Load().Store.Root,
+		Locate:   b.transactions.Locate,
 		Diverged: b.role.Diverged,
 		TailRisk: func() cutover.TailRisk { return b.tailRisk(started) },
 		Promoted: func() protocol.Promotion {
@@ -156,9 +158,6 @@ func (b *Broker) FinishedFormat() int { return b.format.Finished() }
 
 // Fenced reports whether another site stores the messages of the broker's group.
 func (b *Broker) Fenced() bool { return b.cutover.Fenced() }
-
-// refusal returns why the broker begins no new work, or nil.
-func (b *Broker) refusal() *protocol.Error { return b.state.Term().Refusal() }
 
 // The broker as a mirror, and as the source of one: READ_FOR_MIRROR (901603, Goddard only). See package mirror.
 

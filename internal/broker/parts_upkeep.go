@@ -225,13 +225,9 @@ func (b *Broker) openSegments(_ context.Context, d *Deps) (err error) {
 // openPurges opens the table of purged topics.
 func (b *Broker) openPurges(_ context.Context, d *Deps) (err error) {
 	b.purges.Service, err = purge.Open(purge.Deps{
-		Logger:  b.log,
+		Core:    b.core(),
 		FS:      d.FS,
 		Root:    b.cfg.Load().Store.Root,
-		Format:  b.format,
-		State:   b.state,
-		Store:   b.store,
-		Topics:  b.topics,
 		Retries: b.retries,
 		Pop:     b.pop,
 		Readers: b.readers,

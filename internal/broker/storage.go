@@ -303,3 +303,6 @@ func (b *Broker) close() error {
 	}
 	return errors.Join(errs...)
 }
+
+// core returns the parts that most services and handlers use. The store must be open.
+func (b *Broker) core() state.Core { return b.state.Core(b.store) }

@@ -130,7 +130,7 @@ func (s *Service) removeLeaving(group string) error {
 	s.mu.Unlock()
 	if len(names) > 0 {
 		// The offsets of the group may be all that is left of these members.
-		if err := s.d.SaveOffsets(); err != nil {
+		if err := s.d.State.SaveOffsets(); err != nil {
 			return err
 		}
 		if err := s.d.Subgroups.Remove(names...); err != nil {

@@ -75,7 +75,7 @@ func (s *Service) rewindAdopted(g *group.Config, batch []saving) error {
 	if !moved {
 		return nil
 	}
-	return s.d.SaveOffsets()
+	return s.d.State.SaveOffsets()
 }
 
 // rewind moves a member back to a time in each queue in which it is ahead of that time. It does not touch retry topics,

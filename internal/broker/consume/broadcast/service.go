@@ -4,15 +4,13 @@
 package broadcast
 
 import (
-	"log/slog"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/consume/subgroup"
+	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/state/learnt"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
-	"github.com/goddard-mq/goddard/internal/broker/table/offset"
-	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -20,16 +18,10 @@ import (
 
 // Deps holds the dependencies of a Service.
 type Deps struct {
-	Logger    *slog.Logger
-	Groups    *group.Table
-	Clients   *group.Members
-	Offsets   *offset.Table
+	state.Core
 	Subgroups *subgroup.Table
 	Learnt    *learnt.Table
-	Store     *store.Store
 	Now       func() int64 // returns the time of day in Unix milliseconds
-	// SaveOffsets blocks until the offset table is on disk and at the replicas.
-	SaveOffsets func() error
 	// MemberExpiry returns the setting memberExpirySeconds.
 	MemberExpiry func() time.Duration
 }
@@ -188,7 +180,7 @@ func checkClient(group, id string) error {
 // when the client has joined the group at this broker.
 func (s *Service) firstReceive(group string, from protocol.MemberFields, now int64) moment {
 	joined := now
-	if at, _, ok := s.d.Clients.Joined(group, from.MemberID); ok {
+	if at, _, ok := s.d.Members.Joined(group, from.MemberID); ok {
 		joined -= time.Since(at).Milliseconds()
 	}
 	if from.MemberSince == 0 {
@@ -202,7 +194,7 @@ func (s *Service) firstReceive(group string, from protocol.MemberFields, now int
 
 // observer returns a function that looks whether the client of a member is connected. Its caller holds s.mu.
 func (s *Service) observer(group string, now int64) func(*member) {
-	consumers := s.d.Clients.Consumers(group)
+	consumers := s.d.Members.Consumers(group)
 	return func(m *member) {
 		connected := false
 		if consumers != nil {
@@ -269,7 +261,7 @@ func (s *Service) reads(group string, m *member, topic string, now int64) bool {
 	if now < m.awaitedUntil {
 		return true
 	}
-	return m.present(now) && (m.asksFor(topic, now) || s.d.Clients.MayRead(group, m.Client, topic))
+	return m.present(now) && (m.asksFor(topic, now) || s.d.Members.MayRead(group, m.Client, topic))
 }
 
 // readers returns the internal names of the present members of a group whose clients read a topic now. A member can

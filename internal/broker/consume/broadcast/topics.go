@@ -84,7 +84,7 @@ func (s *Service) fit(group string, q Request, own, m *member) int {
 		return 0
 	}
 	fit := fitsTopic
-	foreign := func(topic string) bool { return !asked(topic) && !s.d.Clients.MayRead(group, q.MemberID, topic) }
+	foreign := func(topic string) bool { return !asked(topic) && !s.d.Members.MayRead(group, q.MemberID, topic) }
 	if !slices.ContainsFunc(topics, foreign) {
 		fit += fitsSubscriptions
 	}

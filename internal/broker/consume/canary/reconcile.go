@@ -103,7 +103,7 @@ func (r *reconciler) start() {
 
 // round takes the next step of each lane and family, and returns the time until the next round.
 func (r *reconciler) round(ctx context.Context) (pause time.Duration, err error) {
-	if r.d.Refusal() != nil {
+	if r.d.Term.Refusal() != nil {
 		return roundPause, nil
 	}
 	r.changing.Lock()

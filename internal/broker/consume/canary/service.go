@@ -5,7 +5,6 @@ package canary
 
 import (
 	"context"
-	"log/slog"
 	"math"
 	"net/netip"
 	"sync/atomic"
@@ -20,11 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/deferred/timer"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
-	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/retry"
-	"github.com/goddard-mq/goddard/internal/broker/table/topic"
-	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
-	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/filter"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -32,16 +27,9 @@ import (
 
 // Deps holds the dependencies of a Service.
 type Deps struct {
-	Logger    *slog.Logger
-	State     *state.State
-	Store     *store.Store
+	state.Core
 	Subgroups *subgroup.Table
-	Topics    *topic.Table
-	Groups    *group.Table
-	Members   *group.Members
 	InOrder   *inorder.Table
-	Format    *dataformat.Gate
-	Offsets   *offset.Table
 	Retries   *retry.Owners
 	Delay     *delay.Scheduler
 	Timers    *timer.Scheduler
@@ -50,8 +38,6 @@ type Deps struct {
 	StoreHost func() netip.AddrPort
 	// PropertyLimit returns the maximum size of the properties of a message, in bytes.
 	PropertyLimit func() int
-	// Refusal returns why the broker accepts no changes now, or nil.
-	Refusal func() *protocol.Error
 	// Returned counts the messages that a lane has returned to its base. It must not block.
 	Returned func(messages int)
 }

@@ -23,10 +23,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/state/learnt"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
-	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
-	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -39,17 +37,10 @@ const (
 
 // Deps holds the dependencies of a Rule.
 type Deps struct {
-	State   *state.State
-	Store   *store.Store
-	Format  *dataformat.Gate
-	Learnt  *learnt.Table
-	Topics  *topic.Table
-	Offsets *offset.Table
-	Members *group.Members
+	state.Core
+	Learnt *learnt.Table
 	// Enabled returns the setting holdUnreadMessages, which keeps the messages of a topic without groups.
 	Enabled func() bool
-	// Refusal returns why the broker must not change offsets now, or nil.
-	Refusal func() *protocol.Error
 }
 
 // Rule decides which groups are first. Its methods may be called concurrently, and do not block.
@@ -160,7 +151,7 @@ func (r *Rule) NoteAsking(name, groupName string) {
 // later group may come in between. Unlike offsets, the positions leave no lag if the client was only tried.
 func (r *Rule) reserve(t *topic.Config, groupName string) {
 	// A Java broker that takes the store back would count a start position as lag.
-	if !r.d.State.Leads() || r.d.Refusal() != nil || r.d.Format.Finished() < dataformat.V10 {
+	if r.d.Term.Refusal() != nil || r.d.Format.Finished() < dataformat.V10 {
 		return
 	}
 	for id := range min(t.ReadQueueNums, protocol.MaxQueues) {

@@ -32,7 +32,7 @@ type master struct {
 func run(t *testing.T, situation string, test func(m *master)) {
 	brokerparts.Run(t, situation, func(p *brokerparts.Parts) {
 		m := &master{Parts: p, locks: group.NewLocks(func() time.Duration { return time.Minute })}
-		m.inOrder = inorder.New(inorder.Deps{Learnt: p.Learnt, Topics: p.Topics, Groups: p.Groups, Locks: m.locks, Leads: p.State.Leads})
+		m.inOrder = inorder.New(inorder.Deps{Core: p.Core(), Learnt: p.Learnt, Locks: m.locks})
 		m.Service = New(Deps{
 			Logger:     p.Logger,
 			Store:      p.Store,

@@ -19,10 +19,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/state/learnt"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
-	"github.com/goddard-mq/goddard/internal/broker/table/offset"
-	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -44,15 +43,9 @@ const (
 
 // Deps holds the dependencies of a Table.
 type Deps struct {
-	Learnt  *learnt.Table
-	Topics  *topic.Table
-	Groups  *group.Table
-	Offsets *offset.Table
-	Locks   *group.Locks
-	// Leads reports whether the broker is the master. It must not block.
-	Leads func() bool
-	// Refusal returns why the master accepts no changes now, or nil. It must not block.
-	Refusal func() *protocol.Error
+	state.Core
+	Learnt *learnt.Table
+	Locks  *group.Locks
 }
 
 // Table knows the groups that read in order. Its methods may be called concurrently, and only Run blocks.
@@ -115,7 +108,7 @@ func (t *Table) Locks(group string) bool { return t.d.Locks.Ordered(group, nil, 
 // Unknown reports whether a group may read a grown topic in order although Reads is false. That needs an unfinished upgrade.
 func (t *Table) Unknown(topic, group string) bool {
 	value, _ := t.d.Learnt.Get(pair{topic, group}.key())
-	return value == presumed || (!t.d.Learnt.Durable() && !t.d.Leads())
+	return value == presumed || (!t.d.Learnt.Durable() && !t.d.Term.Leads())
 }
 
 // Lead implements state.Component.Lead.
@@ -152,7 +145,7 @@ func (t *Table) Run(ctx context.Context) error {
 func (t *Table) endRound() {
 	before := *t.watched.Load()
 	next := map[pair]*watch{}
-	refuses := t.d.Refusal() != nil // Members may then be unable to renew their locks.
+	refuses := t.d.Term.Refusal() != nil // Members may then be unable to renew their locks.
 	for key := range t.d.Learnt.Of(learnt.ReadsInOrder) {
 		if t.Locks(key.Group) {
 			continue

@@ -29,13 +29,9 @@ func run(t *testing.T, situation string, test func(m *master)) {
 		p.PutTopic("orders", 2, 2, protocol.AttrGrowth+"=1:3")
 		p.Commit("orders", "tracking", 0)
 		test(&master{Parts: p, table: New(Deps{
-			Learnt:  p.Learnt,
-			Topics:  p.Topics,
-			Groups:  p.Groups,
-			Offsets: p.Offsets,
-			Locks:   group.NewLocks(func() time.Duration { return group.LockLife }),
-			Leads:   p.State.Leads,
-			Refusal: func() *protocol.Error { return nil },
+			Core:   p.Core(),
+			Learnt: p.Learnt,
+			Locks:  group.NewLocks(func() time.Duration { return group.LockLife }),
 		})})
 	})
 }
@@ -99,7 +95,7 @@ func TestWhenTheFactEnds(t *testing.T) {
 		})
 	}
 	run(t, "the master refuses changes", func(m *master) {
-		m.table.d.Refusal = func() *protocol.Error { return protocol.Errorf(protocol.ServiceNotAvailable, "no majority") }
+		m.table.d.Term.Fence(protocol.Errorf(protocol.ServiceNotAvailable, "fenced"))
 		m.Go(m.table.Run)
 		m.lock()
 		m.read(10 * time.Minute)
@@ -149,7 +145,7 @@ func TestBeforeTheUpgradeIsFinished(t *testing.T) {
 	})
 	run(t, "a slave knows nothing", func(m *master) {
 		upgrading(m)
-		m.table.d.Leads = func() bool { return false }
+		m.table.d.Term = statelog.NewTerm(statelog.TermDeps{})
 		m.Want("unknown", m.table.Unknown("orders", "tracking"), "true")
 	})
 }

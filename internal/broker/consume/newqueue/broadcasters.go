@@ -162,7 +162,7 @@ func (s *Starter) awaitInNewTopic(name string, queues int32, clients []protocol.
 }
 
 // AwaitsBroadcasters reports whether MissedStart has to be called.
-func (s *Starter) AwaitsBroadcasters() bool { return s.broadcasters.any.Load() && s.d.State.Leads() }
+func (s *Starter) AwaitsBroadcasters() bool { return s.broadcasters.any.Load() && s.d.Term.Leads() }
 
 // MissedStart is called for each pull of a client in the mode BROADCASTING. If that is its first one in a new queue, and
 // begins too late, MissedStart returns the offset at which the client must begin.

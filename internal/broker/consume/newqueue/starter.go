@@ -21,7 +21,6 @@ package newqueue
 
 import (
 	"context"
-	"log/slog"
 	"sync"
 	"time"
 
@@ -30,24 +29,14 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/state/learnt"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
-	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
-	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
-	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Deps holds the dependencies of a Starter.
 type Deps struct {
-	Logger     *slog.Logger
-	State      *state.State
-	Store      *store.Store
-	Format     *dataformat.Gate
+	state.Core
 	Learnt     *learnt.Table
-	Topics     *topic.Table
-	Offsets    *offset.Table
-	Groups     *group.Table
-	Members    *group.Members
 	Local      *readers.List
 	Broadcasts *broadcast.Service
 	// Alone reports whether the broker has no name server, and so no peers. It must not block.
@@ -60,8 +49,6 @@ type Deps struct {
 	Deleted func(group string) bool
 	// Define creates or changes a group with the checks of an operator's request, and blocks until that is in effect.
 	Define func(*group.Config) error
-	// Refusal returns why the broker must not change offsets now, or nil.
-	Refusal func() *protocol.Error
 }
 
 // Starter gives consumer groups their offsets in new queues. All methods may be called concurrently.

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/state/learnt"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual/brokerparts"
@@ -29,7 +29,6 @@ type master struct {
 	// A test sets these fields before it starts Starter.run.
 	delay       time.Duration // is how long the peers need for an answer
 	alone       bool
-	refusal     *protocol.Error
 	defineError error
 
 	mu    sync.Mutex // guards the fields below while Starter.run runs
@@ -43,21 +42,14 @@ func run(t *testing.T, situation string, test func(m *master)) {
 	brokerparts.Run(t, situation, func(p *brokerparts.Parts) {
 		m := &master{Parts: p}
 		m.starter = New(Deps{
-			Logger:     p.Logger,
-			State:      p.State,
+			Core:       p.Core(),
 			Learnt:     p.Learnt,
-			Store:      p.Store,
-			Topics:     p.Topics,
-			Offsets:    p.Offsets,
-			Groups:     p.Groups,
-			Members:    p.Members,
 			Local:      p.Readers,
 			Broadcasts: p.Broadcasts,
 			Alone:      func() bool { return m.alone },
 			Readers:    m.askPeers,
 			Deleted:    func(name string) bool { return name == "deleted" },
 			Define:     m.define,
-			Refusal:    func() *protocol.Error { return m.refusal },
 		})
 		test(m)
 	})
@@ -89,11 +81,7 @@ func (m *master) define(c *group.Config) error {
 	return m.Groups.Swap([]group.Replacement{{Old: m.Groups.Get(c.GroupName), New: c}})
 }
 
-func (m *master) becomeSlave() {
-	m.starter.d.State = state.New(state.Deps{
-		Topics: m.Topics, Groups: m.Groups, Offsets: m.Offsets, Modes: new(group.Modes), Locks: new(group.Locks),
-	})
-}
+func (m *master) becomeSlave() { m.starter.d.Term = statelog.NewTerm(statelog.TermDeps{}) }
 
 // create creates a topic with two queues.
 func (m *master) create(name string) { m.starter.Created(m.PutTopic(name, 2, 2)) }
@@ -206,7 +194,7 @@ func TestStartOfAGroupWithoutOffset(t *testing.T) {
 	purge := func(m *master) { m.Purge("orders") }
 	hourPasses := func(m *master) { m.Pass(newTime) }
 	peerIsDown := func(m *master) { m.starter.add("orders", &unsettled{created: true}) }
-	refuse := func(m *master) { m.refusal = &protocol.Error{Code: protocol.SystemBusy} }
+	refuse := func(m *master) { m.State.Term().Fence(&protocol.Error{Code: protocol.SystemBusy}) }
 	type steps = []func(m *master)
 	for situation, row := range map[string]struct {
 		steps        steps // A second passes after each step.
@@ -260,7 +248,7 @@ func TestReadersAtOtherBrokerGroups(t *testing.T) {
 	member := func(name string) Readers {
 		return Readers{Members: []protocol.TopicMember{{Group: name, Client: "one"}}}
 	}
-	refuse := func(m *master) { m.refusal = &protocol.Error{Code: protocol.SystemBusy} }
+	refuse := func(m *master) { m.State.Term().Fence(&protocol.Error{Code: protocol.SystemBusy}) }
 	toAll := func(m *master) { m.PutGroup("billing", "deliver.to=all") }
 	for situation, row := range map[string]struct {
 		peers     Readers

@@ -65,7 +65,7 @@ func (s *Starter) NoteFirstRead(t *topic.Config, g *group.Config, conn uint64, q
 	switch {
 	case members == nil, members.Model == protocol.Broadcasting, members.OnConn(conn) == "":
 	case g.DeliversToAll(), g.LaneOf() != "", protocol.IsPredefinedGroup(g.GroupName), protocol.IsLMQ(t.TopicName):
-	case !s.d.State.Leads(), s.d.Refusal() != nil:
+	case s.d.Term.Refusal() != nil:
 	case s.d.Format.Finished() < dataformat.V10: // A Java broker would count the whole queue as lag.
 	default:
 		s.d.Offsets.NoteStart(t.TopicName, g.GroupName, queue, offset)

@@ -60,7 +60,7 @@ func (s *Starter) spansBrokers(name string) bool {
 
 // Created implements topic.Hooks.Created.
 func (s *Starter) Created(c *topic.Config) {
-	if !s.d.State.Leads() || protocol.IsRetryTopic(c.TopicName) {
+	if !s.d.Term.Leads() || protocol.IsRetryTopic(c.TopicName) {
 		return
 	}
 	s.startSubscribers(c)
@@ -134,7 +134,7 @@ func (s *Starter) mayStore(name, group string, queue int32) bool {
 	if c == nil || protocol.IsLMQ(name) || queue < 0 || queue >= c.ReadQueueNums {
 		return false
 	}
-	return s.d.State.Leads() && s.d.Refusal() == nil && s.commitsHere(group) && s.mayStart(c, group)
+	return s.d.Term.Refusal() == nil && s.commitsHere(group) && s.mayStart(c, group)
 }
 
 // chooseStart returns the result of StartOffset, and stores nothing.
@@ -221,7 +221,7 @@ func (s *Starter) settle(ctx context.Context, again bool) (err error) {
 		name := names[i]
 		u := topics[name]
 		c := s.d.Topics.Current(name)
-		if refusal := s.d.Refusal(); refusal != nil && len(readers.Groups)+len(readers.Members) > 0 {
+		if refusal := s.d.Term.Refusal(); refusal != nil && len(readers.Groups)+len(readers.Members) > 0 {
 			readers = Readers{Err: refusal}
 		}
 		if c == nil || s.find(name) != u { // the topic was deleted

@@ -4,7 +4,6 @@
 package pop
 
 import (
-	"log/slog"
 	"net/netip"
 	"sync/atomic"
 
@@ -16,11 +15,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/permit"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
-	"github.com/goddard-mq/goddard/internal/broker/table/group"
-	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/retry"
 	"github.com/goddard-mq/goddard/internal/broker/table/stats"
-	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/vsync"
@@ -30,23 +26,16 @@ import (
 // Deps holds the dependencies of a Service. The Service calls the functions each time it needs their values, so the
 // values may change.
 type Deps struct {
-	Logger    *slog.Logger
+	state.Core
 	FS        vfs.FS
 	Root      string // the data directory
-	Topics    *topic.Table
-	Groups    *group.Table
-	Members   *group.Members
-	Offsets   *offset.Table
 	Retries   *retry.Owners
-	Store     *store.Store
 	Stats     *stats.Set
 	Permits   *permit.Rules
 	Divider   *split.Divider // nil if there are no consumer lanes
 	NewQueues *newqueue.Starter
 	First     *firstgroup.Rule
 	Broadcast *broadcast.Service
-	State     *state.State
-	Term      *statelog.Term
 	Config    func() *Config
 	Broker    func() Broker
 	Now       func() int64 // returns the current time in Unix milliseconds

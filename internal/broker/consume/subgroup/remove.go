@@ -94,7 +94,7 @@ func (t *Table) removeAbandoned() error {
 	defer t.removing.Unlock()
 	var names []string
 	for _, g := range t.All() {
-		if g.Removing || (g.Kind == Member && !t.d.GroupExists(g.Base)) {
+		if g.Removing || (g.Kind == Member && !t.d.Groups.Exists(g.Base)) {
 			names = append(names, g.Name)
 		}
 	}

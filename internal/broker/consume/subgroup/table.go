@@ -5,7 +5,6 @@ package subgroup
 
 import (
 	"fmt"
-	"log/slog"
 	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/broker/state"
@@ -13,21 +12,15 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/state/statemap"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
-	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Deps holds the dependencies of a Table.
 type Deps struct {
-	Logger *slog.Logger
-	FS     vfs.FS
-	Root   string // the directory of the store
-	Format *dataformat.Gate
-	State  *state.State
-	Store  *store.Store
-	// GroupExists reports whether the table of consumer groups has a group.
-	GroupExists func(name string) bool
+	state.Core
+	FS   vfs.FS
+	Root string // the directory of the store
 }
 
 // Table holds the subgroups of a broker. All methods may be called concurrently.

@@ -18,11 +18,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/broker/handler"
 	"github.com/goddard-mq/goddard/internal/broker/handler/clients"
+	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
-	"github.com/goddard-mq/goddard/internal/broker/table/offset"
-	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -39,12 +37,8 @@ const (
 
 // ClientCallHandler serves the requests above.
 type ClientCallHandler struct {
-	Config  *config.Live[brokerconfig.Config]
-	Members *group.Members
-	Topics  *topic.Table
-	Groups  *group.Table
-	Offsets *offset.Table
-	Store   *store.Store
+	state.Core
+	Config *config.Live[brokerconfig.Config]
 }
 
 // RunningInfo serves protocol.GetConsumerRunningInfo.

@@ -8,7 +8,6 @@ package admin
 
 import (
 	"context"
-	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -22,14 +21,12 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/replica/role"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
-	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/retry"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/retain"
 	"github.com/goddard-mq/goddard/internal/broker/view/groupview"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/sleep"
-	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -38,18 +35,12 @@ import (
 
 // ResetHandler serves 222, 314 and 308 on the admin pool.
 type ResetHandler struct {
+	state.Core
 	View    *groupview.View
-	Logger  *slog.Logger
 	Config  *config.Live[brokerconfig.Config]
-	Topics  *topic.Table
-	Groups  *group.Table
-	Members *group.Members
-	Offsets *offset.Table
 	Retries *retry.Owners
-	Store   *store.Store
 	Tier    retain.Tiers
 	Wake    func(topic string) // resumes held pulls
-	State   *state.State
 	Role    *role.Role
 
 	Broadcasts *broadcast.Service

@@ -6,7 +6,6 @@ package admin
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -17,10 +16,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/deferred/timer"
 	"github.com/goddard-mq/goddard/internal/broker/deferred/transaction"
 	"github.com/goddard-mq/goddard/internal/broker/state"
-	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/broker/view/groupview"
 	"github.com/goddard-mq/goddard/internal/observe/events"
-	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -28,10 +25,7 @@ import (
 // Removals deletes topics and groups at this broker, for a request or for a decision of the controllers. Some tools
 // never ask before a deletion, so it records an event with the counts of what is lost.
 type Removals struct {
-	Logger       *slog.Logger
-	Topics       *topic.Table
-	Store        *store.Store
-	State        *state.State
+	state.Core
 	View         *groupview.View
 	Canary       *canary.Service
 	Timers       *timer.Scheduler

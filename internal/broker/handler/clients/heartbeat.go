@@ -20,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume"
 	"github.com/goddard-mq/goddard/internal/broker/handler"
 	"github.com/goddard-mq/goddard/internal/broker/replica/role"
+	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/config"
@@ -33,11 +34,8 @@ import (
 // HeartbeatHandler serves the requests above. It does not block, except on a pool: the response to a heartbeat with a new group is
 // sent when the group and its retry topic are on disk.
 type HeartbeatHandler struct {
+	state.Core
 	Config      *config.Live[brokerconfig.Config]
-	Logger      *slog.Logger
-	Topics      *topic.Table
-	Groups      *group.Table
-	Members     *group.Members
 	Filters     *group.Filters
 	Expressions *filter.Cache
 	Relays      *Relays

@@ -16,20 +16,16 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/nametable"
-	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // LockHandler serves the requests above.
 type LockHandler struct {
+	state.Core
 	Broker  string // name
-	Topics  *topic.Table
-	Groups  *group.Table
-	Members *group.Members
 	Locks   *group.Locks
 	InOrder *inorder.Table
-	State   *state.State
 }
 
 // Lock serves protocol.LockBatchMQ.

@@ -23,12 +23,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/handler"
 	"github.com/goddard-mq/goddard/internal/broker/replica/role"
 	"github.com/goddard-mq/goddard/internal/broker/state"
-	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
-	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/retain"
 	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -38,14 +35,9 @@ import (
 //
 // The methods QueryInline, update and bounds never block. The other handlers may read from disk or take long.
 type OffsetHandler struct {
+	state.Core
 	Config  *config.Live[brokerconfig.Config]
-	Topics  *topic.Table
-	Groups  *group.Table
-	Members *group.Members
-	Offsets *offset.Table
-	Store   *store.Store
 	Tier    retain.Tiers
-	State   *state.State
 	Role    *role.Role
 	Divider *split.Divider
 	Starter *newqueue.Starter

@@ -13,11 +13,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/state/statemap"
-	"github.com/goddard-mq/goddard/internal/broker/table/group"
-	"github.com/goddard-mq/goddard/internal/broker/table/offset"
-	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
-	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -28,15 +24,10 @@ const maxPromotions = 32
 
 // Deps holds the dependencies of a Table.
 type Deps struct {
-	Logger  *slog.Logger
-	FS      vfs.FS
-	Root    string // of the store
-	State   *state.State
-	Store   *store.Store
-	Topics  *topic.Table
-	Offsets *offset.Table
-	Members *group.Members
-	Locate  func(physicalOffset int64) int64 // finds a half message that was moved
+	state.Core
+	FS     vfs.FS
+	Root   string                           // of the store
+	Locate func(physicalOffset int64) int64 // finds a half message that was moved
 	// Promoted returns the promotion of this site, without its Time. The ID is "" if the site never was a mirror.
 	Promoted func() protocol.Promotion
 	// TailRisk is called when the broker becomes the master.

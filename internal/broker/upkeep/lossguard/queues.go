@@ -13,10 +13,10 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/consume/readers"
+	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/observe/events"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
-	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -31,14 +31,10 @@ const (
 
 // QueuesDeps holds the dependencies of Queues.
 type QueuesDeps struct {
-	Logger  *slog.Logger
-	Store   *store.Store
-	Topics  *topic.Table
+	state.Core
 	Readers *readers.List
 	// Refuses returns Config.Refuse.
 	Refuses func() bool
-	// Refusal returns why the broker must not change topics now, or nil.
-	Refusal func() *protocol.Error
 }
 
 // Queues keeps the queues that a change removes readable until they are consumed. Such a queue is called closed, and
@@ -191,7 +187,7 @@ func (q *Queues) removeIfConsumed(name string, quiet time.Duration) bool {
 	if !closing {
 		return true
 	}
-	if q.d.Refusal() != nil || !q.consumed(t, queues, quiet) {
+	if q.d.Term.Refusal() != nil || !q.consumed(t, queues, quiet) {
 		return false
 	}
 	next := t.Clone()

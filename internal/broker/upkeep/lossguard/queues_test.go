@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual/brokerparts"
 	"github.com/goddard-mq/goddard/internal/wire/attr"
@@ -20,12 +21,9 @@ const closingToOne = attr.ReadQueuesTarget + "=1"
 
 func newQueues(p *brokerparts.Parts) *Queues {
 	return NewQueues(QueuesDeps{
-		Logger:  p.Logger,
-		Store:   p.Store,
-		Topics:  p.Topics,
+		Core:    p.Core(),
 		Readers: p.Readers,
 		Refuses: func() bool { return true },
-		Refusal: func() *protocol.Error { return nil },
 	})
 }
 
@@ -99,7 +97,7 @@ func TestSettle(t *testing.T) {
 		"the broker refuses changes": {
 			nil, func(p *parts, q *Queues) {
 				consume(p, q)
-				q.d.Refusal = func() *protocol.Error { return &protocol.Error{Code: protocol.SystemBusy} }
+				q.d.Term.Fence(&protocol.Error{Code: protocol.SystemBusy})
 			}, stays,
 		},
 		"a producer with an old route sends during the removal": {
@@ -118,10 +116,11 @@ func TestSettle(t *testing.T) {
 		"another change comes first": {
 			nil, func(p *parts, q *Queues) {
 				consume(p, q)
-				q.d.Refusal = func() *protocol.Error {
+				q.d.Term = statelog.NewTerm(statelog.TermDeps{Refusal: func() *protocol.Error {
 					p.PutTopic("orders", 3, 3)
 					return nil
-				}
+				}})
+				q.d.Term.Begin()
 			}, "3 false",
 		},
 	} {

@@ -4,8 +4,6 @@
 package purge
 
 import (
-	"log/slog"
-
 	"github.com/goddard-mq/goddard/internal/broker/consume/pop"
 	"github.com/goddard-mq/goddard/internal/broker/consume/readers"
 	"github.com/goddard-mq/goddard/internal/broker/state"
@@ -21,13 +19,9 @@ import (
 
 // Deps holds the dependencies of a Service.
 type Deps struct {
-	Logger  *slog.Logger
+	state.Core
 	FS      vfs.FS
 	Root    string // is the root directory of the store
-	Format  *dataformat.Gate
-	State   *state.State
-	Store   *store.Store
-	Topics  *topic.Table
 	Retries *retry.Owners
 	Pop     *pop.Service
 	Readers *readers.List

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/readers"
+	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
-	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -21,10 +21,7 @@ type Rules struct {
 
 // Checker examines the consumer groups of a master.
 type Checker struct {
-	Store     *store.Store
-	Topics    *topic.Table
-	Groups    *group.Table
-	Members   *group.Members
+	state.Core
 	FileBytes int64 // is the size of a log file
 	// Unread returns the messages of a topic that groups have not finished, by group.
 	Unread func(*topic.Config) map[string]readers.Spans

@@ -10,24 +10,20 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/growth"
 	"github.com/goddard-mq/goddard/internal/broker/consume/readers"
 	"github.com/goddard-mq/goddard/internal/broker/consume/rollout"
+	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
-	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Tables reads the state of consumer groups from the broker's tables and its store.
 type Tables struct {
+	state.Core
 	Broker  string      // name, for queue locks
 	Master  func() bool // reports whether the groups consume from this broker; a slave does not know what they pull
-	Topics  *topic.Table
-	Groups  *group.Table
-	Members *group.Members
 	Locks   *group.Locks
-	Offsets *offset.Table
 	Readers *readers.List
-	Store   *store.Store
 	Pops    func(group, topic string) bool // reports whether a group pops a topic; nil: none does
 	// Unordered reports whether a group pops a topic without asking for order; nil: none does.
 	Unordered   func(group, topic string) bool

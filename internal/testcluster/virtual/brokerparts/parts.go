@@ -151,13 +151,9 @@ func (p *Parts) lead() {
 		}
 	}
 	p.Subgroups, err = subgroup.Open(subgroup.Deps{
-		Logger:      p.Logger,
-		FS:          p.Disk,
-		Root:        "/data",
-		Format:      format,
-		State:       p.State,
-		Store:       p.Store,
-		GroupExists: p.Groups.Exists,
+		Core: p.Core(),
+		FS:   p.Disk,
+		Root: "/data",
 	})
 	p.Must(err)
 	p.Learnt = learnt.Open(statemap.Deps{Logger: p.Logger, FS: p.Disk, Dir: "/data/config", Term: p.State.Term()}, p.State)
@@ -167,17 +163,15 @@ func (p *Parts) lead() {
 	p.Go(p.State.Tasks(nil)[0]) // This task records the offsets, for which State.SaveOffsets waits.
 }
 
+// Core returns the parts that services embed in their dependencies.
+func (p *Parts) Core() state.Core { return p.State.Core(p.Store) }
+
 func (p *Parts) connectReaders() {
 	p.Broadcasts = broadcast.New(broadcast.Deps{
-		Logger:       p.Logger,
-		Groups:       p.Groups,
-		Clients:      p.Members,
-		Offsets:      p.Offsets,
+		Core:         p.Core(),
 		Subgroups:    p.Subgroups,
 		Learnt:       p.Learnt,
-		Store:        p.Store,
 		Now:          func() int64 { return time.Now().UnixMilli() },
-		SaveOffsets:  p.State.SaveOffsets,
 		MemberExpiry: func() time.Duration { return 24 * time.Hour },
 	})
 	p.lanes.families = split.Families{ByBase: map[string]*split.Family{}, ByLane: map[string]*split.Family{}}
