@@ -60,7 +60,7 @@ func (r brokerRequests) ServeCommand(x *remoting.Exchange) {
 
 func refusal(err error) *remoting.Command {
 	resp := &remoting.Command{Code: protocol.CodeOf(err), Remark: err.Error()}
-	if answer := (*protocol.Error)(nil); errors.As(err, &answer) {
+	if answer, ok := errors.AsType[*protocol.Error](err); ok {
 		resp.Remark = answer.Remark
 	}
 	return resp

@@ -432,8 +432,7 @@ func (c *Consumer) commitAll(ctx context.Context, leaving bool) []error {
 		if errs[i] != nil {
 			c.s.refreshSoon(q.queue.Topic) // refresh the route, because another broker may have become the master
 		}
-		var err *Error
-		if errors.As(errs[i], &err) && err.isNetwork() {
+		if err, ok := errors.AsType[*Error](errs[i]); ok && err.isNetwork() {
 			failed.Store(q.queue.Broker, true)
 		}
 	})

@@ -240,8 +240,7 @@ func (c *Consumer) finishInOrder(q *groupQueue, tasks []*task, perMessageResults
 		}
 		c.logFailed(t)
 		delay := c.cfg.retryDelay
-		var retry *retryError
-		if errors.As(t.result, &retry) && retry.delay > 0 {
+		if retry, ok := errors.AsType[*retryError](t.result); ok && retry.delay > 0 {
 			delay = retry.delay
 		}
 		switch {

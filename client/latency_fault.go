@@ -90,7 +90,7 @@ func (f *faults) Available(broker string) bool { return f.available(broker, time
 // record starts or extends the time for which a broker is avoided after a slow or failed send. Errors that are not the
 // broker's fault, such as an illegal message, do not count as failures.
 func (f *faults) record(broker string, latency time.Duration, err error, now time.Time) {
-	if failed := (*Error)(nil); errors.As(err, &failed) && failed.retryable() && failed.Code != CodeNoBroker {
+	if failed, ok := errors.AsType[*Error](err); ok && failed.retryable() && failed.Code != CodeNoBroker {
 		latency = max(latency, failureLatency)
 	}
 	for _, p := range penalties {

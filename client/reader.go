@@ -245,7 +245,7 @@ func (r *Reader) newReadQueues(ctx context.Context, queues []Queue, start Start)
 	})
 	var outside []*offsetRangeError
 	for _, err := range errs {
-		if o := (*offsetRangeError)(nil); errors.As(err, &o) {
+		if o, ok := errors.AsType[*offsetRangeError](err); ok {
 			outside = append(outside, o)
 		} else if err != nil {
 			return nil, err

@@ -389,7 +389,7 @@ func (c *Consumer) groupStart(ctx context.Context, q Queue) (offset int64, found
 		return 0, false, nil
 	}
 	offset, err = c.s.startOffset(ctx, c.cfg.group, q, start)
-	if outside := (*offsetRangeError)(nil); errors.As(err, &outside) {
+	if _, outside := errors.AsType[*offsetRangeError](err); outside {
 		c.s.cfg.logger.Warn("start offset does not exist, using the nearest one", "group", c.cfg.group, "offset", offset, "err", err)
 		err = nil
 	}

@@ -113,9 +113,9 @@ var delays = [...]time.Duration{
 // special: 0 lets the broker choose the level from the number of attempts, and -1 moves the message to the dead-letter
 // queue.
 func retryLevel(err error) int {
-	var retry *retryError
+	retry, ok := errors.AsType[*retryError](err)
 	switch {
-	case !errors.As(err, &retry):
+	case !ok:
 		return 0
 	case retry.delay < 0:
 		return -1

@@ -102,7 +102,7 @@ func (c *Consumer) findRetryQueue(broker string) {
 // reasonOf converts a handler's error into the failure reason that is stored with the message. It returns "" if the
 // handler has used RetryAfter or DeadLetter without giving an error.
 func reasonOf(cause error) string {
-	if retry := (*retryError)(nil); errors.As(cause, &retry) && retry.err == nil {
+	if retry, ok := errors.AsType[*retryError](cause); ok && retry.err == nil {
 		return ""
 	}
 	return message.CleanFailureReason(cause.Error())

@@ -147,7 +147,7 @@ func (q *formatQuery) fromControllers() ([]dataformat.Member, error) {
 		for _, r := range all {
 			if r.BrokerAddr == self {
 				if r.Alive && r.Format == 0 && len(all) > 1 {
-					return nil, errors.New("the leader of the controllers does not know their formats: it is an older version, or has just started")
+					return nil, errors.New("the leader of the controllers has just started, and does not know their formats yet")
 				}
 				continue
 			}

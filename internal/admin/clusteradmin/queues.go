@@ -389,7 +389,7 @@ func RemoveQueues(ctx context.Context, a *admin.Conn, topic string, changes []to
 		}
 		return nil
 	})
-	if late := (*NotEmptyError)(nil); errors.As(err, &late) {
+	if late, ok := errors.AsType[*NotEmptyError](err); ok {
 		return late
 	}
 	return err

@@ -39,8 +39,8 @@ func (all Warnings) Consent() (c protocol.Consent) {
 	return c
 }
 
-// Costs is what the masters of a target have answered about a change, see protocol.PreviewChange. Java brokers and release
-// 1.2 do not answer, and nor does any broker without the right to read its settings. Guarded and Typed are true only if
+// Costs is what the masters of a target have answered about a change, see protocol.PreviewChange. Java brokers
+// do not answer, and nor does any broker without the right to read its settings. Guarded and Typed are true only if
 // all masters have answered so.
 type Costs struct {
 	protocol.Assessment
@@ -127,7 +127,7 @@ func assessAt(ctx context.Context, a *admin.Conn, b admin.Broker, body []byte) (
 func (c *Costs) With(known Warnings) Warnings {
 	if c.keepsQueues(c.Needs | known.Consent()) {
 		known = known.Without(Unread)
-		if c.Typed { // Earlier releases keep a queue only until it is consumed.
+		if c.Typed { // Release 1.5.0 keeps a queue only until it is consumed.
 			known = known.Without(History)
 		}
 	}

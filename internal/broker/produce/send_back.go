@@ -54,9 +54,9 @@ func (h *Sender) SendBack(req *SendBackRequest, reply redelivery.Reply) (taken b
 		return false, err
 	}
 	original, err := redelivery.Read(h.d.Store, req.Offset)
-	var broken *message.RecordError
+	_, broken := errors.AsType[*message.RecordError](err)
 	switch {
-	case errors.Is(err, store.ErrNoMessage), errors.As(err, &broken):
+	case errors.Is(err, store.ErrNoMessage), broken:
 		return false, protocol.Errorf(protocol.SystemError, "%s, %d", protocol.ErrNothingToRetry, req.Offset)
 	case err != nil:
 		return false, protocol.Errorf(protocol.SystemError, "%s %d: %v", protocol.ErrViewFailed, req.Offset, err)

@@ -70,8 +70,7 @@ func (c *Connection) Explain(err error) error {
 	if remedy := c.addressRemedy(err); remedy != "" {
 		return fmt.Errorf("%w: %s", err, remedy)
 	}
-	var missing *admin.MissingError
-	errors.As(err, &missing)
+	missing, _ := errors.AsType[*admin.MissingError](err)
 	noTopic := errors.Is(err, admin.ErrNoTopic) || client.CodeOf(err) == client.CodeNoRoute || client.CodeOf(err) == client.CodeTopicNotExist
 	if noTopic && (missing == nil || missing.Elsewhere == "") {
 		if outage := c.missingMasters(); outage != "" {

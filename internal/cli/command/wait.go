@@ -39,8 +39,8 @@ func WaitWhile(cmd *cobra.Command, prefix string, step func() error) error {
 	var reported time.Time
 	for {
 		err := step()
-		reason := Waiting{}
-		if !errors.As(err, &reason) {
+		reason, waits := errors.AsType[Waiting](err)
+		if !waits {
 			if cmd.Context().Err() != nil {
 				return cmd.Context().Err()
 			}

@@ -59,7 +59,7 @@ func newTopicShrink() *cobra.Command {
 					return command.WaitFor(errors.New("producers may not know the change yet"))
 				}
 				err := clusteradmin.RemoveQueues(ctx, a, topic, changes, settle.Time)
-				if notYet := (*clusteradmin.NotEmptyError)(nil); errors.As(err, &notYet) {
+				if notYet, ok := errors.AsType[*clusteradmin.NotEmptyError](err); ok {
 					return command.WaitFor(notYet)
 				}
 				return err

@@ -91,7 +91,7 @@ func (h *SettingsHandler) Get(x *remoting.Exchange) (*remoting.Command, error) {
 	shown.Identity = shown.Identity.ForClients()       // a tool reads back what it has set
 	shown.RaiseLimits(h.Config.Load().LimitSettings()) // Replicas must not inherit a limit that is not applied here.
 	settings := config.List(&shown)
-	if h.Gate.Guard != nil { // without access control, scripts can read secrets as in earlier releases
+	if h.Gate.Guard != nil { // without access control, scripts can read secrets as in RocketMQ
 		for i, kv := range settings {
 			settings[i].Value = config.Shown(kv.Key, kv.Value)
 		}

@@ -169,9 +169,9 @@ func (h *QueryHandler) View(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, err
 	}
 	record, err := h.Store.View(at)
-	var broken *message.RecordError
+	_, broken := errors.AsType[*message.RecordError](err)
 	switch {
-	case errors.Is(err, store.ErrNoMessage), errors.As(err, &broken), err == nil && len(h.withoutReplaced(record)) == 0:
+	case errors.Is(err, store.ErrNoMessage), broken, err == nil && len(h.withoutReplaced(record)) == 0:
 		return nil, protocol.Errorf(protocol.SystemError, "%s, %d", protocol.ErrNoMessageAt, req.Offset)
 	case err != nil:
 		return nil, fmt.Errorf("%w %d: %w", protocol.ErrViewFailed, req.Offset, err)

@@ -182,7 +182,7 @@ func (s *Settings[T]) resetRemoved(ctx context.Context) {
 			return
 		}
 		own, known := resp.Fields.Get(protocol.OwnSettingsField)
-		if !known { // a Java broker or an earlier release
+		if !known { // a Java broker or the previous release
 			return
 		}
 		group.Own = append(group.Own, strings.Fields(string(own))...)

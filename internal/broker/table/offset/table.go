@@ -60,7 +60,7 @@ type Options struct {
 	ReadsLite func(group string) bool
 
 	// AllowJournal returns nil if the table may append its changes to a journal beside the offset file. If it returns
-	// an error, the table rewrites the whole offset file instead. That is needed for older releases, which do not read
+	// an error, the table rewrites the whole offset file instead. That is needed for Java brokers, which do not read
 	// journals. A nil function allows the journal.
 	AllowJournal func() error
 

@@ -116,7 +116,7 @@ func (c *Copies) update(ctx context.Context, now *catalog, fetch Fetch) (failed 
 			if delete(expired, now.place+o.Name); c.has(ctx, now.place, o) {
 				continue
 			}
-			// The place is claimed only now. A source of an earlier release records no owner, but its own archive would have the object.
+			// The place is claimed only now. An old archive of the source records no owner, but would have the object.
 			if !owned {
 				if err := cmp.Or(c.t.d.Archive.Create(ctx), c.t.claim(ctx, now.place)); err != nil {
 					return err
