@@ -15,6 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/handler/clients"
 	"github.com/goddard-mq/goddard/internal/broker/handler/replicas"
 	"github.com/goddard-mq/goddard/internal/broker/handler/rights"
+	"github.com/goddard-mq/goddard/internal/broker/view/faults"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 )
 
@@ -151,28 +152,34 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 		},
 		config: b.settings,
 		runtime: &admin.RuntimeHandler{
-			Bindings: b.bindings,
-			Format:   b.format,
-			Role:     b.role,
-			State:    b.state,
-			Tier:     b.tier.Tier,
-			Memory:   d.Memory,
-			Access:   b.gate.Guard.Mode(),
-			Config:   b.cfg,
-			Store:    b.store,
-			Stats:    b.stats,
-			Delay:    b.delay,
-			Levels:   b.levels.Current,
-			Pools:    b.pools,
-			Started:  cmp.Or(d.started, time.Now()),
-			Version:  d.Version,
+			Format:  b.format,
+			Role:    b.role,
+			State:   b.state,
+			Tier:    b.tier.Tier,
+			Memory:  d.Memory,
+			Access:  b.gate.Guard.Mode(),
+			Config:  b.cfg,
+			Store:   b.store,
+			Stats:   b.stats,
+			Delay:   b.delay,
+			Levels:  b.levels.Current,
+			Pools:   b.pools,
+			Started: cmp.Or(d.started, time.Now()),
+			Version: d.Version,
 
-			Holds:        b.holds,
-			Limits:       b.losses.keeper,
-			Lost:         b.lost,
-			Provenance:   b.provenance,
-			Transactions: b.transactions,
-			Incomplete:   func() int64 { return b.tier.Segments.Status().IncompleteQueues },
+			Holds:      b.holds,
+			Lost:       b.lost,
+			Provenance: b.provenance,
+			Faults: &faults.Finder{
+				Bindings:     b.bindings,
+				Holds:        b.holds,
+				Limits:       b.losses.keeper,
+				Role:         b.role,
+				Segments:     b.tier.Segments,
+				Store:        b.store,
+				Tier:         b.tier.Tier,
+				Transactions: b.transactions,
+			},
 		},
 		assign: &clients.AssignHandler{
 			Config:  b.cfg,

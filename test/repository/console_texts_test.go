@@ -82,7 +82,7 @@ func shownTexts(t *testing.T) []string {
 	}
 	files = slices.Concat(files, plans, stories, verdicts)
 	files = append(files, "../../internal/admin/replay/replay.go", "../../internal/admin/replay/refusal.go")
-	files = append(files, "../../internal/broker/upkeep/lossguard/order.go")
+	files = append(files, "../../internal/broker/upkeep/lossguard/order.go", "../../internal/broker/view/faults/checks.go")
 	files = append(files, "../../internal/admin/messagesearch/report.go", "../../internal/admin/messagesearch/hints.go")
 	for _, name := range slices.Concat(files, rules, []string{"../../internal/admin/clusteradmin/outage.go", "../../internal/admin/clusteradmin/impairment.go"}) {
 		if !strings.HasSuffix(name, "_test.go") {

@@ -22,39 +22,39 @@ func (s *ClusterState) Impairments() []protocol.Impairment {
 	})
 }
 
-// DescribeImpairment returns sentences with the server, the cause, the measured value and the remedy. For say, see Outage.Describe.
-func DescribeImpairment(i *protocol.Impairment, say func(format string, args ...any) string) string {
+// DescribeImpairment returns sentences with the server, the cause, the measured value and the remedy.
+func DescribeImpairment(i *protocol.Impairment) *protocol.Phrase {
 	if i.Probation {
-		return say("The server %s was impaired, and is on probation. The last finding:", i.Server) + " " + describeCause(i, say)
+		return protocol.Say("The server %s was impaired, and is on probation. The last finding:", i.Server).And(describeCause(i))
 	}
-	return say("The server %s is impaired.", i.Server) + " " + describeCause(i, say)
+	return protocol.Say("The server %s is impaired.", i.Server).And(describeCause(i))
 }
 
-func describeCause(i *protocol.Impairment, say func(format string, args ...any) string) string {
+func describeCause(i *protocol.Impairment) *protocol.Phrase {
 	took := (time.Duration(i.Value) * time.Millisecond).String()
 	switch health.Cause(i.Cause) {
 	case health.HungDisk:
-		return say("Its disk has not responded for %s. Check the disk and the kernel log.", took)
+		return protocol.Say("Its disk has not responded for %s. Check the disk and the kernel log.", took)
 	case health.NoDescriptors:
-		return say("It has no file descriptors left. Raise its limit of open files.")
+		return protocol.Say("It has no file descriptors left. Raise its limit of open files.")
 	case health.FailedWrites:
-		return say("It cannot write its files. Its log has the error.")
+		return protocol.Say("It cannot write its files. Its log has the error.")
 	case health.FailedReads:
-		return say("Failed reads of its files per second: %d. Check the disk and the kernel log.", i.Value)
+		return protocol.Say("Failed reads of its files per second: %d. Check the disk and the kernel log.", i.Value)
 	case health.LowCPU:
-		return say("It lacks CPU, and waits %s for a processor. Raise its CPU limit, or reduce its load.", took)
+		return protocol.Say("It lacks CPU, and waits %s for a processor. Raise its CPU limit, or reduce its load.", took)
 	case health.SlowDisk:
-		return say("A sync of its disk takes %s. Check the disk, its throttling, and what else uses it.", took)
+		return protocol.Say("A sync of its disk takes %s. Check the disk, its throttling, and what else uses it.", took)
 	case health.SlowNetwork:
-		return say("A round trip to the other servers takes %s. Check its network and its processor load.", took)
+		return protocol.Say("A round trip to the other servers takes %s. Check its network and its processor load.", took)
 	case health.SlowFollower:
-		return say("It needs %s to copy a message. Check its network and its processor load.", took)
+		return protocol.Say("It needs %s to copy a message. Check its network and its processor load.", took)
 	case health.SlowMaster:
-		return say("Its messages need %s to reach another server. Check its outgoing link and its replication ports.", took)
+		return protocol.Say("Its messages need %s to reach another server. Check its outgoing link and its replication ports.", took)
 	case health.WrongClock:
-		return say("Its clock differs from the others by %s. Check its time synchronization.", took)
+		return protocol.Say("Its clock differs from the others by %s. Check its time synchronization.", took)
 	case health.FullDisk:
-		return say("Its disk is %s full. Free some space.", fmt.Sprint(i.Value, " %"))
+		return protocol.Say("Its disk is %s full. Free some space.", fmt.Sprint(i.Value, " %"))
 	}
-	return fmt.Sprintf("%s: %d.", i.Cause, i.Value) // of a later release
+	return protocol.Verbatim(fmt.Sprintf("%s: %d.", i.Cause, i.Value)) // of a later release
 }

@@ -36,7 +36,8 @@ func WithoutMaster(nodes []admin.Node) (slaves []admin.Node) {
 type NodeInfo struct {
 	admin.Node
 	Table   map[string]string
-	Refused bool // the caller has no right to read the state
+	Faults  []protocol.Fault `json:"-"` // are those that the node has found by itself
+	Refused bool             // the caller has no right to read the state
 	// Untrusted is set if the node runs, but the caller does not accept its certificate.
 	Untrusted *tls.CertificateVerificationError `json:"-"`
 }
@@ -98,11 +99,11 @@ func nodeInfos(ctx context.Context, a *admin.Conn, t admin.Target, h *protocol.R
 		if err != nil {
 			return NodeInfo{Node: n, Refused: protocol.HasCode(err, protocol.NoPermission), Untrusted: untrustedIn(err)}, err
 		}
-		info, err := admin.Read[protocol.KVTable](resp, "the state of "+n.String())
+		info, err := admin.Read[protocol.RuntimeInfo](resp, "the state of "+n.String())
 		if err != nil {
 			return NodeInfo{Node: n}, err
 		}
-		return NodeInfo{Node: n, Table: info.Table}, nil
+		return NodeInfo{Node: n, Table: info.Table, Faults: info.Faults}, nil
 	})
 }
 

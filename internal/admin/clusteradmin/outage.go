@@ -4,7 +4,6 @@
 package clusteradmin
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -58,51 +57,49 @@ func (o *Outage) AddRefusals(infos []NodeInfo) {
 	}
 }
 
-// Describe returns the cause and the remedy as sentences. say is fmt.Sprintf, or a function that translates the format first.
-func (o *Outage) Describe(say func(format string, args ...any) string) (cause, remedy string) {
-	var parts []string
+// Describe returns the cause and the remedy on two lines.
+func (o *Outage) Describe() *protocol.Phrase {
+	var parts []*protocol.Phrase
+	var remedy *protocol.Phrase
 	if len(o.Down) > 0 {
-		parts = append(parts, say("Servers that are down: %d of %d (%s).", len(o.Down), o.Servers, admin.FirstOf(o.Down)))
+		parts = append(parts, protocol.Say("Servers that are down: %d of %d (%s).", len(o.Down), o.Servers, admin.FirstOf(o.Down)))
 	}
 	if len(o.OtherKey) > 0 {
-		parts = append(parts, say("Servers that run, but have another cluster key: %s.", admin.FirstOf(o.OtherKey)))
+		parts = append(parts, protocol.Say("Servers that run, but have another cluster key: %s.", admin.FirstOf(o.OtherKey)))
 	}
 	switch o.Cause {
 	case NoMajority:
-		parts = append(parts, say("The controllers have no majority, so they cannot elect masters."))
-		remedy = say("Start at least %d of these servers: %s. If they have new addresses, put those into --join. If they are lost for good, see 'goddard cluster recover --help'.", o.Needed, admin.FirstOf(o.Start))
+		parts = append(parts, protocol.Say("The controllers have no majority, so they cannot elect masters."))
+		remedy = protocol.Say("Start at least %d of these servers: %s. If they have new addresses, put those into --join. If they are lost for good, see 'goddard cluster recover --help'.", o.Needed, admin.FirstOf(o.Start))
 	case NoLeader:
-		parts = append(parts, say("Enough controllers run, but they have no leader, so they cannot elect masters."))
-		remedy = say("If this lasts longer than some seconds, check the network between the servers, their cluster keys, and the free space on their disks.")
+		parts = append(parts, protocol.Say("Enough controllers run, but they have no leader, so they cannot elect masters."))
+		remedy = protocol.Say("If this lasts longer than some seconds, check the network between the servers, their cluster keys, and the free space on their disks.")
 	case NoMaster:
-		parts = append(parts, say("The group %s has no master.", o.Refusing[0]))
-		remedy = say("'goddard cluster elect %s' shows its brokers, and the log of the leader says why none is elected.", o.Refusing[0])
+		parts = append(parts, protocol.Say("The group %s has no master.", o.Refusing[0]))
+		remedy = protocol.Say("'goddard cluster elect %s' shows its brokers, and the log of the leader says why none is elected.", o.Refusing[0])
 		if o.NoOther {
-			remedy = say("Start %s: no other server has the messages. If they are lost for good, see 'goddard cluster remove-group %s --force'.", admin.FirstOf(o.Start), o.Refusing[0])
+			remedy = protocol.Say("Start %s: no other server has the messages. If they are lost for good, see 'goddard cluster remove-group %s --force'.", admin.FirstOf(o.Start), o.Refusing[0])
 		} else if len(o.Start) > 0 {
-			remedy = say("Start %s: no running broker has all messages. If that is not possible, see 'goddard cluster elect %s --lossy'.", admin.FirstOf(o.Start), o.Refusing[0])
+			remedy = protocol.Say("Start %s: no running broker has all messages. If that is not possible, see 'goddard cluster elect %s --lossy'.", admin.FirstOf(o.Start), o.Refusing[0])
 		}
 	case MasterRefuses:
-		remedy = say("The master of %s says: %s.", o.Refusing[0], strings.TrimSuffix(o.Refusal, "."))
+		remedy = protocol.Say("The master of %s says: %s.", o.Refusing[0], strings.TrimSuffix(o.Refusal, "."))
 	case ServersDown:
 		if len(o.Down) > 0 {
-			remedy = say("Start them again. For a server that will not return, run 'goddard cluster remove %s'.", o.Down[0])
+			remedy = protocol.Say("Start them again. For a server that will not return, run 'goddard cluster remove %s'.", o.Down[0])
 		}
 	}
 	if len(o.OtherKey) > 0 {
-		remedy = strings.TrimSpace(say("Put the key of the other servers back into their --cluster-key-file. A server that has not had this key since its start also needs a restart.") + " " + remedy)
+		remedy = protocol.Say("Put the key of the other servers back into their --cluster-key-file. A server that has not had this key since its start also needs a restart.").And(remedy)
 	}
 	switch {
 	case len(o.Refusing) > 1 || len(o.Refusing) == 1 && o.Cause != NoMaster:
-		parts = append(parts, say("Broker groups that accept no messages: %d of %d (%s).", len(o.Refusing), o.Groups, admin.FirstOf(o.Refusing)))
+		parts = append(parts, protocol.Say("Broker groups that accept no messages: %d of %d (%s).", len(o.Refusing), o.Groups, admin.FirstOf(o.Refusing)))
 	case len(o.Refusing) == 0:
-		parts = append(parts, say("All broker groups still accept messages."))
+		parts = append(parts, protocol.Say("All broker groups still accept messages."))
 	}
-	return strings.Join(parts, " "), remedy
+	return protocol.Join("\n", protocol.Join(" ", parts...), remedy)
 }
 
 // Error returns cause and remedy in English.
-func (o *Outage) Error() string {
-	cause, remedy := o.Describe(fmt.Sprintf)
-	return cause + "\n" + remedy
-}
+func (o *Outage) Error() string { return o.Describe().String() }

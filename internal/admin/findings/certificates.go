@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // These are the times before the end of a certificate from which it is a notice, and a warning. A CA needs more time,
@@ -26,15 +28,15 @@ func (j *judgement) certificates() {
 	for _, r := range j.Reports {
 		if severity, near := nearEnd(r.CertificateEnd, certificateNotice, certificateWarning); near {
 			j.add(Certificate, severity, OfBroker, r.Addr, "doctor",
-				j.Say("A certificate of the server at %s is valid only until %s.", r.Addr, r.CertificateEnd.UTC().Format(time.RFC3339)))
+				protocol.Say("A certificate of the server at %s is valid only until %s.", r.Addr, r.CertificateEnd.UTC().Format(time.RFC3339)))
 		}
 		if severity, near := nearEnd(r.AuthorityEnd, authorityNotice, authorityWarning); near {
 			j.add(Certificate, severity, OfCluster, j.clusterName(), "cluster ca rotate",
-				j.Say("The cluster's CA is valid only until %s.", r.AuthorityEnd.UTC().Format(time.RFC3339)))
+				protocol.Say("The cluster's CA is valid only until %s.", r.AuthorityEnd.UTC().Format(time.RFC3339)))
 		}
 		// This is only a notice, because many clients check no names.
 		if len(r.Unnamed) > 0 {
-			j.add(BadCertificate, Notice, OfBroker, r.Addr, "doctor", j.unnamed(r.Addr, strings.Join(r.Unnamed, ", ")))
+			j.add(BadCertificate, Notice, OfBroker, r.Addr, "doctor", unnamed(r.Addr, strings.Join(r.Unnamed, ", ")))
 		}
 	}
 }
@@ -48,15 +50,15 @@ func nearEnd(end time.Time, notice, warning time.Duration) (severity Severity, n
 	return Notice, left < notice
 }
 
-func (j *judgement) unnamed(addr, hosts string) string {
-	return j.Say("The server at %s runs, but its certificate does not name %s. Clients that check names cannot connect.", addr, hosts)
+func unnamed(addr, hosts string) *protocol.Phrase {
+	return protocol.Say("The server at %s runs, but its certificate does not name %s. Clients that check names cannot connect.", addr, hosts)
 }
 
 // untrusted adds a server whose certificate this program has refused.
 func (j *judgement) untrusted(scope Scope, addr string, fault *tls.CertificateVerificationError) {
-	cause := j.Say("The server at %s runs, but its certificate is not accepted: %s", addr, fault.Err.Error())
+	cause := protocol.Say("The server at %s runs, but its certificate is not accepted: %s", addr, fault.Err.Error())
 	if mismatch, ok := errors.AsType[x509.HostnameError](fault.Err); ok {
-		cause = j.unnamed(addr, mismatch.Host)
+		cause = unnamed(addr, mismatch.Host)
 	}
 	j.add(BadCertificate, Warning, scope, addr, "doctor", cause)
 }
@@ -72,10 +74,10 @@ func (j *judgement) plainLogins() {
 	slices.Sort(clients)
 	if len(clients) > 0 {
 		j.add(PlainLogins, Warning, OfCluster, j.clusterName(), "cluster ca",
-			j.Say("A password or secret key came from %s without TLS. Give that client TLS and a new secret.",
+			protocol.Say("A password or secret key came from %s without TLS. Give that client TLS and a new secret.",
 				strings.Join(slices.Compact(clients), ", ")))
 	} else if slices.ContainsFunc(j.Reports, func(r Report) bool { return r.PlainLogins }) {
 		j.add(PlainLogins, Notice, OfCluster, j.clusterName(), "cluster ca",
-			j.Say("The servers accept passwords without TLS. Set tls.server.allowPlainLogins=false, or true if you trust the network."))
+			protocol.Say("The servers accept passwords without TLS. Set tls.server.allowPlainLogins=false, or true if you trust the network."))
 	}
 }

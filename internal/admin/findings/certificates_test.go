@@ -14,7 +14,7 @@ func TestEndOfTheClustersCA(t *testing.T) {
 	for days, want := range map[int]string{181: "", 179: "notice", 29: "warning", -1: "warning"} {
 		report := Report{AuthorityEnd: time.Now().Add(time.Duration(days) * 24 * time.Hour)}
 		got := ""
-		for _, f := range Of(Status(&Facts{Reports: []Report{report, report, {}}}, English{}, time.Now()), Certificate) {
+		for _, f := range Of(Status(&Facts{Reports: []Report{report, report, {}}}, time.Now()), Certificate) {
 			got += fmt.Sprint(f.Severity)
 		}
 		if got != want {

@@ -23,18 +23,18 @@ func (j *judgement) closedRoutes() {
 		closed.ReadOnly = append(closed.ReadOnly, one.ReadOnly...)
 	}
 	if closed.All {
-		j.add(SendsClosed, Error, OfCluster, j.clusterName(), "config get brokerPermission", j.Say(
+		j.add(SendsClosed, Error, OfCluster, j.clusterName(), "config get brokerPermission", protocol.Say(
 			"The cluster accepts no messages, because all its broker groups are closed for sends. Open one with 'goddard broker drain BROKER --undo'.",
 		)).grace = electionGrace
 		return
 	}
 	for _, topic := range slices.Compact(slices.Sorted(slices.Values(closed.Stranded))) {
-		j.add(SendsClosed, Error, OfTopic, topic, "topic describe "+admin.ShellWord(topic), j.Say(
+		j.add(SendsClosed, Error, OfTopic, topic, "topic describe "+admin.ShellWord(topic), protocol.Say(
 			"Topic %s accepts no messages, because its broker groups are closed for sends. Open one, or give the topic another with 'goddard topic expand'.",
 			topic)).grace = electionGrace
 	}
 	for _, topic := range slices.Compact(slices.Sorted(slices.Values(closed.ReadOnly))) {
 		j.add(SendsClosed, Notice, OfTopic, topic, "topic describe "+admin.ShellWord(topic),
-			j.Say("Topic %s accepts no messages, because its settings allow no sends.", topic))
+			protocol.Say("Topic %s accepts no messages, because its settings allow no sends.", topic))
 	}
 }

@@ -5,6 +5,7 @@ package findings
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
@@ -21,12 +22,11 @@ type disk struct {
 func (j *judgement) disks() {
 	for _, d := range j.sharedDisks() {
 		j.diskUsage(d)
-		j.diskFaults(d)
 	}
 	for _, r := range j.Reports {
 		if r.SmallDisk != "" {
 			j.add(DiskTooSmall, Warning, OfBroker, r.Addr, describeCluster,
-				j.Say("The disk of the server at %s is too small, so sends can stop for good: %s", r.Addr, r.SmallDisk))
+				protocol.Say("The disk of the server at %s is too small, so sends can stop for good: %s", r.Addr, r.SmallDisk))
 		}
 	}
 }
@@ -57,28 +57,11 @@ func (f *Facts) sharedDisks() (disks []disk) {
 	return disks
 }
 
-func (j *judgement) ownerOf(d disk) string {
+func (d disk) owner() *protocol.Phrase {
 	if len(d.brokers) > 1 {
-		return j.Say("server %s", d.server)
+		return protocol.Say("server %s", d.server)
 	}
-	return j.Say("broker %s", j.Node(d.brokers[0].Title()))
-}
-
-// diskFaults adds a disk that keeps deleted files, or has few inodes left.
-func (j *judgement) diskFaults(d disk) {
-	reporting := func(key string) int {
-		return slices.IndexFunc(d.brokers, func(n *clusteradmin.NodeInfo) bool { return n.Table[key] != "" })
-	}
-	addr := d.brokers[0].Addr
-	if reporting(protocol.CannotFreeKey) >= 0 {
-		j.add(SpaceNotFreed, Error, OfBroker, addr, describeCluster,
-			j.Say("Something keeps deleted files on the disk of %s, so old messages stay and the disk fills up. Delete the snapshots of the file system, or end the program that has the files open.", j.ownerOf(d)))
-	}
-	if i := reporting(protocol.FewInodesKey); i >= 0 {
-		j.add(FewInodes, Warning, OfBroker, addr, "doctor",
-			j.Say("The disk of %s has %d free inodes. Without one, sends fail with \"no space left on device\". Delete files of other programs.",
-				j.ownerOf(d), int64(d.brokers[i].Number(protocol.FewInodesKey))))
-	}
+	return protocol.Say("broker %s", titleOf(d.brokers[0].Node))
 }
 
 // sameDisk is how much two measurements of one disk may differ.
@@ -87,7 +70,7 @@ const sameDisk = 0.02
 // diskUsage adds a disk that is nearly full. That needs no person while retention keeps room by removing consumed messages.
 func (j *judgement) diskUsage(d disk) {
 	first := d.brokers[0]
-	owner := j.ownerOf(d)
+	owner := d.owner()
 	var used, data float64
 	var keepsRoom bool
 	for _, n := range d.brokers {
@@ -96,21 +79,24 @@ func (j *judgement) diskUsage(d disk) {
 		keepsRoom = keepsRoom || n.Table[protocol.KeepsRoomKey] != ""
 	}
 	if data > used+sameDisk { // The log has a disk of its own.
-		used, owner = data, j.Say("the data directory of %s", owner)
+		used, owner = data, protocol.Say("the data directory of %s", owner)
 	}
-	add := func(severity Severity, cause string) {
+	add := func(severity Severity, cause *protocol.Phrase) {
 		j.add(DiskFull, severity, OfBroker, first.Addr, describeCluster, cause)
 	}
 	switch warning, critical := diskLevels(first); {
 	case used < warning:
 	case keepsRoom:
-		add(Notice, j.Say("The disk of %s is %.0f %% full. Above %.0f %%, consumed messages are removed before they expire.", owner, 100*used, 100*critical))
+		add(Notice, protocol.Say("The disk of %s is %d %% full. Above %d %%, consumed messages are removed before they expire.",
+			owner, percent(used), percent(critical)))
 	case used >= critical:
-		add(Error, j.Say("The disk of %s is %.0f %% full. It will refuse messages.", owner, 100*used))
+		add(Error, protocol.Say("The disk of %s is %d %% full. It will refuse messages.", owner, percent(used)))
 	default:
-		add(Warning, j.Say("The disk of %s is %.0f %% full.", owner, 100*used))
+		add(Warning, protocol.Say("The disk of %s is %d %% full.", owner, percent(used)))
 	}
 }
+
+func percent(part float64) int { return int(math.RoundToEven(100 * part)) }
 
 // diskLevels returns the used parts of its disk from which a broker is reported with a warning, and with an error. A broker
 // that does not report its levels is taken to have RocketMQ's defaults.

@@ -16,7 +16,7 @@ import (
 func TestFullDataDiskBesideTheDiskOfTheLog(t *testing.T) {
 	t.Parallel()
 	n := clusteradmin.NodeInfo{Table: map[string]string{"commitLogDiskRatio": "0.20", "consumeQueueDiskRatio": "0.88"}}
-	found := Of(Judge(&Facts{Nodes: []clusteradmin.NodeInfo{n}}, English{}), DiskFull)
+	found := Of(Judge(&Facts{Nodes: []clusteradmin.NodeInfo{n}}), DiskFull)
 	if len(found) != 1 || found[0].Severity != Error || !strings.HasPrefix(found[0].Cause, "The disk of the data directory of") {
 		t.Errorf("got %+v", found)
 	}
@@ -44,7 +44,7 @@ func TestBrokersOfAServerShareOneFindingAboutTheDisk(t *testing.T) {
 		f.State.Groups = append(f.State.Groups, protocol.GroupState{Brokers: []protocol.BrokerState{{Addr: b.addr, Server: b.server}}})
 	}
 	var got []string
-	for _, found := range Of(Judge(f, English{}), DiskFull) {
+	for _, found := range Of(Judge(f), DiskFull) {
 		got = append(got, fmt.Sprint(found.Severity, " ", found.Subject, " ", found.Cause))
 	}
 	want := []string{

@@ -5,7 +5,6 @@ package findings
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
@@ -14,7 +13,7 @@ import (
 )
 
 // Kind is the type of a finding. The values appear in JSON and in a metric, and never change. Each value of
-// protocol.FaultKinds is a Kind, too.
+// protocol.FaultKinds is a Kind, too, and so is the kind of each protocol.Fault.
 type Kind string
 
 // These are the kinds besides the faults of consumer groups.
@@ -28,17 +27,13 @@ const (
 	NameClash      Kind = "name_clash"
 	Unregistered   Kind = "broker_unregistered"
 	ReplicaBehind  Kind = "replica_behind"
-	Incomplete     Kind = "incomplete_segments"
 	MessagesLost   Kind = "messages_lost"
 	SendsRefused   Kind = "sends_refused"
 	SendsClosed    Kind = "sends_closed"
 	SendsFailed    Kind = "sends_failed"
-	TopicRefused   Kind = "topic_refused"
+	TopicRefused   Kind = protocol.RefusedTopic
 	DiskFull       Kind = "disk_full"
 	DiskTooSmall   Kind = "disk_too_small"
-	SpaceNotFreed  Kind = "space_not_freed"
-	FewInodes      Kind = "few_inodes"
-	LimitKept      Kind = "limit_not_applied"
 	TierLate       Kind = "tier_late"
 	BackupFailed   Kind = "backup_failed"
 	BackupLate     Kind = "backup_late"
@@ -52,26 +47,20 @@ const (
 	OpenToNetwork  Kind = "open_to_network"
 	PlainLogins    Kind = "plain_logins"
 	UpgradeOpen    Kind = "upgrade_unfinished"
-	Undecided      Kind = "undecided_transactions"
-	Unasked        Kind = "unasked_transactions"
 	NoMembers      Kind = protocol.UnattendedBacklog
 	NoProgress     Kind = protocol.UnattendedInFlight
 	DeadLetters    Kind = protocol.UnattendedLetters
 	GroupStopped   Kind = "group_stopped"
-
-	MixedNamespaces Kind = "mixed_namespaces"
 )
 
-// Kinds returns all kinds.
+// Kinds returns all kinds, except for those that only a protocol.Fault has.
 func Kinds() []Kind {
 	kinds := []Kind{
 		SendsClosed, BackupFailed,
-		SpaceNotFreed, FewInodes, LimitKept,
-		NotChecked, NoMajority, NoLeader, NoMaster, ServerDown, ServerImpaired, NameClash, ReplicaBehind, Incomplete,
+		NotChecked, NoMajority, NoLeader, NoMaster, ServerDown, ServerImpaired, NameClash, ReplicaBehind,
 		SendsRefused, SendsFailed, TopicRefused, DiskFull, DiskTooSmall, TierLate, BackupLate, MirrorStopped, MirrorConflict,
-		MirrorBehind, Certificate, Unprotected, UpgradeOpen, Undecided, NoMembers, NoProgress, DeadLetters, GroupStopped,
-		OpenToNetwork, Unregistered, Unasked, MessagesLost, Unconfirmed, BadCertificate, PlainLogins,
-		MixedNamespaces,
+		MirrorBehind, Certificate, Unprotected, UpgradeOpen, NoMembers, NoProgress, DeadLetters, GroupStopped,
+		OpenToNetwork, Unregistered, MessagesLost, Unconfirmed, BadCertificate, PlainLogins,
 	}
 	for _, fault := range protocol.FaultKinds {
 		kinds = append(kinds, Kind(fault))
@@ -80,19 +69,19 @@ func Kinds() []Kind {
 }
 
 // Severity is the urgency of a finding.
-type Severity string
+type Severity = protocol.Severity
 
 // These are the severities.
 const (
-	Error   Severity = "error"   // Messages are refused, lost or at risk, or nothing is known.
-	Warning Severity = "warning" // A person must act.
-	Notice  Severity = "notice"  // Nobody must act now.
+	Error   = protocol.SeverityError
+	Warning = protocol.SeverityWarning
+	Notice  = protocol.SeverityNotice
 )
 
 // Severities lists the severities, the worst first.
 var Severities = []Severity{Error, Warning, Notice}
 
-func (s Severity) rank() int { return slices.Index(Severities, s) }
+func rank(s Severity) int { return slices.Index(Severities, s) }
 
 // Scope is the type of a finding's subject.
 type Scope string
@@ -116,6 +105,8 @@ type Finding struct {
 	Cause    string    `json:"cause" doc:"description of the finding for people"`
 	Command  string    `json:"command" doc:"command that shows more, or that ends the finding"`
 
+	// phrase is the origin of Cause. It is nil in a finding from a history.
+	phrase *protocol.Phrase
 	// grace is for how long a planned change can cause the finding.
 	grace time.Duration
 	// onlyServers is true for a finding of the kind NotChecked that hides nothing about topics and groups.
@@ -146,26 +137,22 @@ func (f Finding) In(name string) bool {
 }
 
 func sortWorstFirst(list []Finding) {
-	slices.SortStableFunc(list, func(a, b Finding) int { return cmp.Compare(a.Severity.rank(), b.Severity.rank()) })
+	slices.SortStableFunc(list, func(a, b Finding) int { return cmp.Compare(rank(a.Severity), rank(b.Severity)) })
 }
 
-// Words translates the causes of findings.
-type Words interface {
-	Say(format string, args ...any) string
-	// Node translates the name of a broker process.
-	Node(title string) string
-	// Since returns how long ago a time was.
-	Since(t time.Time) string
+// describe sets the cause, in English.
+func (f *Finding) describe(cause *protocol.Phrase) {
+	f.phrase = cause
+	f.Cause = cause.String()
 }
 
-// English is the Words of commands and servers.
-type English struct{}
-
-// Say implements Words.
-func (English) Say(format string, args ...any) string { return fmt.Sprintf(format, args...) }
-
-// Node implements Words.
-func (English) Node(title string) string { return title }
-
-// Since implements Words.
-func (English) Since(t time.Time) string { return time.Since(t).Round(time.Second).String() }
+// Translate returns the findings in the language of a function like fmt.Sprintf.
+func Translate(list []Finding, translate func(format string, args ...any) string) []Finding {
+	list = slices.Clone(list)
+	for i, f := range list {
+		if f.phrase != nil {
+			list[i].Cause = f.phrase.In(translate)
+		}
+	}
+	return list
+}

@@ -37,7 +37,7 @@ func (j *judgement) groups() {
 	}
 	slices.Sort(stopped)
 	for _, group := range slices.Compact(stopped) {
-		j.add(GroupStopped, Notice, OfGroup, group, j.showGroup(group), j.Say("Consumption is disabled in the settings of the group."))
+		j.add(GroupStopped, Notice, OfGroup, group, j.showGroup(group), protocol.Say("Consumption is disabled in the settings of the group."))
 	}
 	if !j.refusing() && j.Mirror == nil { // Consumers cannot be judged without their brokers.
 		j.uncheckedGroups()
@@ -68,7 +68,7 @@ func (j *judgement) consumers() {
 		if c.Kind == protocol.FaultHoldsLog && len(j.Checks) > 1 { // Each broker group has its own numbers.
 			cause = c.Broker + ": " + cause
 		}
-		f := j.add(Kind(c.Kind), Warning, OfGroup, c.Group, "group check "+admin.ShellWord(c.Group), cause)
+		f := j.add(Kind(c.Kind), Warning, OfGroup, c.Group, "group check "+admin.ShellWord(c.Group), protocol.Verbatim(cause))
 		f.grace = faultGrace[c.Kind]
 		if c.Since > 0 {
 			f.Since = time.UnixMilli(c.Since)
@@ -80,40 +80,40 @@ func (j *judgement) consumers() {
 			continue
 		}
 		since := time.UnixMilli(u.Since)
-		if cause := RefusalOf(u.Group, j.Reports, j); cause != "" {
+		if cause := RefusalOf(u.Group, j.Reports); cause != nil {
 			j.add(NoMembers, Warning, OfGroup, u.Group, "acl refusals",
-				j.Say("The group has unread messages, but consumes nothing.")+" "+cause).Since = since
+				protocol.Say("The group has unread messages, but consumes nothing.").And(cause)).Since = since
 			continue
 		}
 		j.add(NoMembers, Warning, OfGroup, u.Group, j.showGroup(u.Group),
-			j.Say("The group has unread messages, but consumes nothing.")+" "+
-				j.Say("Unread: at least %d, waiting for %s. No member is connected: start the application, or delete the group if nobody needs it.",
-					u.Waiting, j.Since(since))).Since = since
+			protocol.Say("The group has unread messages, but consumes nothing.").And(
+				protocol.Say("Unread: at least %d, waiting for %s. No member is connected: start the application, or delete the group if nobody needs it.",
+					u.Waiting, protocol.Since(since)))).Since = since
 	}
 	for _, u := range Unattended(j.Checks, protocol.UnattendedInFlight) {
 		since := time.UnixMilli(u.Since)
-		switch cause := RefusalOf(u.Group, j.Reports, j); {
+		switch cause := RefusalOf(u.Group, j.Reports); {
 		case faulty[u.Group]:
-		case cause != "":
+		case cause != nil:
 			j.add(NoProgress, Warning, OfGroup, u.Group, "acl refusals",
-				j.Say("The group has unread messages, but consumes nothing.")+" "+cause).Since = since
+				protocol.Say("The group has unread messages, but consumes nothing.").And(cause)).Since = since
 		default:
 			j.add(NoProgress, Warning, OfGroup, u.Group, j.showGroup(u.Group),
-				j.Say("Members are connected, but have finished none of %d unread messages for %s. If their handlers hang, restart them.",
-					u.Waiting, j.Since(since))).Since = since
+				protocol.Say("Members are connected, but have finished none of %d unread messages for %s. If their handlers hang, restart them.",
+					u.Waiting, protocol.Since(since))).Since = since
 		}
 	}
 	for _, group := range j.Idle {
-		j.add(NoMembers, Warning, OfGroup, group, j.showGroup(group), j.Say("The group has unread messages, but consumes nothing."))
+		j.add(NoMembers, Warning, OfGroup, group, j.showGroup(group), protocol.Say("The group has unread messages, but consumes nothing."))
 	}
 	for _, u := range Unattended(j.Checks, protocol.UnattendedLetters) {
 		j.add(DeadLetters, Warning, OfGroup, u.Group, "dlq reasons "+admin.ShellWord(u.Group),
-			j.Say("New dead letters in the last %d minutes: %d.", protocol.RecentMinutes, u.Waiting)).count = u.Waiting
+			protocol.Say("New dead letters in the last %d minutes: %d.", protocol.RecentMinutes, u.Waiting)).count = u.Waiting
 	}
 }
 
-// RefusalOf describes the latest refusal that may keep a group from consuming, or returns "" if there is none.
-func RefusalOf(group string, reports []Report, in Words) string {
+// RefusalOf describes the latest refusal that may keep a group from consuming, or returns nil if there is none.
+func RefusalOf(group string, reports []Report) *protocol.Phrase {
 	var latest auth.GroupRefusal
 	for i := range reports {
 		for _, r := range reports[i].Refused {
@@ -123,15 +123,15 @@ func RefusalOf(group string, reports []Report, in Words) string {
 		}
 	}
 	if latest.Group == "" {
-		return ""
+		return nil
 	}
-	return in.Say("Access control refuses a client of this group or of its user, at %s: %s Correct the client's key or rights.",
+	return protocol.Say("Access control refuses a client of this group or of its user, at %s: %s Correct the client's key or rights.",
 		latest.Addr.String(), latest.Reason)
 }
 
 // uncheckedGroups adds why the faults of some groups are not known, unless another finding says so.
 func (j *judgement) uncheckedGroups() {
-	add := func(severity Severity, cause string) *Finding {
+	add := func(severity Severity, cause *protocol.Phrase) *Finding {
 		return j.add(NotChecked, severity, OfCluster, "consumer groups", "group check", cause)
 	}
 	more, unseen := 0, []string{}
@@ -142,19 +142,19 @@ func (j *judgement) uncheckedGroups() {
 		}
 	}
 	if len(unseen) > 0 {
-		add(Notice, j.Say("Consumer groups are not checked at %s, because consumerGroupCheckInterval is 0 or long.", strings.Join(unseen, ", ")))
+		add(Notice, protocol.Say("Consumer groups are not checked at %s, because consumerGroupCheckInterval is 0 or long.", strings.Join(unseen, ", ")))
 	}
 	if more > 0 {
-		add(Warning, j.Say("%d more faults of consumer groups.", more))
+		add(Warning, protocol.Say("%d more faults of consumer groups.", more))
 	}
 	switch {
 	case j.ChecksErr == nil, len(Of(j.list, ServerDown, NoMaster, NoMajority, NoLeader)) > 0, j.NoBrokers:
 	case errors.Is(j.ChecksErr, groupadmin.ErrNoCheck):
-		add(Notice, j.Say("Consumer groups were not checked: %v", j.ChecksErr))
+		add(Notice, protocol.Say("Consumer groups were not checked: %v", j.ChecksErr))
 	case protocol.HasCode(j.ChecksErr, protocol.NoPermission): // No election explains it.
-		j.add(NotChecked, Warning, OfCluster, "consumer groups", "acl grant --help", j.Say("Consumer groups were not checked: %v", j.ChecksErr))
+		j.add(NotChecked, Warning, OfCluster, "consumer groups", "acl grant --help", protocol.Say("Consumer groups were not checked: %v", j.ChecksErr))
 	default:
-		add(Warning, j.Say("Consumer groups were not checked: %v", j.ChecksErr)).grace = electionGrace
+		add(Warning, protocol.Say("Consumer groups were not checked: %v", j.ChecksErr)).grace = electionGrace
 	}
 }
 

@@ -22,7 +22,7 @@ func TestRefusalIsTheCauseOfAGroupWithoutMembers(t *testing.T) {
 	}
 	refusal := auth.GroupRefusal{Group: "refused", Addr: netip.MustParseAddr("10.0.0.8"), Reason: "check signature failed.", Last: time.Now()}
 	facts := &Facts{Checks: map[string]*protocol.GroupCheck{"broker-a": check}, Reports: []Report{{Refused: []auth.GroupRefusal{refusal}}}}
-	list := Of(Judge(facts, English{}), NoMembers)
+	list := Of(Judge(facts), NoMembers)
 	if len(list) != len(want) {
 		t.Fatalf("findings: %+v", list)
 	}

@@ -98,6 +98,7 @@ func (o *observation) endUnless(lasts func(*Episode) bool) {
 // add continues or begins the entry of a finding.
 func (o *observation) add(f Finding) {
 	f.Cause = fmt.Sprintf("%.*s", maxCause, f.Cause)
+	f.phrase = nil
 	f.grace = 0
 	if f.Since.IsZero() {
 		f.Since = o.now
@@ -158,7 +159,7 @@ func (o *observation) begin(f Finding) {
 
 // update takes the severity and the cause of a finding, unless the entry has seen worse.
 func (e *Episode) update(f Finding) {
-	if f.Severity.rank() < e.Severity.rank() || (f.Severity == e.Severity && f.count >= e.count) {
+	if rank(f.Severity) < rank(e.Severity) || (f.Severity == e.Severity && f.count >= e.count) {
 		e.Severity = f.Severity
 		e.Cause = f.Cause
 		e.count = f.count

@@ -158,7 +158,7 @@ func TestOnlyAYoungFindingIsANotice(t *testing.T) {
 func TestNamespaceSeesOnlyItsOwn(t *testing.T) {
 	t.Parallel()
 	list := []Finding{{Kind: NoMaster, Severity: Error, Subject: "secret", Cause: "secret"}, stuck("shop%billing"), stuck("secret%audit")}
-	own := Within(list, "shop", English{})
+	own := Within(list, "shop")
 	if len(own) != 2 || own[0].Kind != NotChecked || strings.Contains(fmt.Sprint(own), "secret") {
 		t.Errorf("got %+v", own)
 	}

@@ -6,6 +6,8 @@ package findings
 import (
 	"slices"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // These are the times for which planned changes cause findings.
@@ -18,19 +20,20 @@ const (
 // judgement collects the findings in one set of facts.
 type judgement struct {
 	*Facts
-	Words
 	list []Finding
 }
 
 // add adds a finding. The caller may complete it before the next call.
-func (j *judgement) add(kind Kind, severity Severity, scope Scope, subject, command, cause string) *Finding {
-	j.list = append(j.list, Finding{Kind: kind, Severity: severity, Scope: scope, Subject: subject, Cause: cause, Command: "goddard " + command})
+func (j *judgement) add(kind Kind, severity Severity, scope Scope, subject, command string, cause *protocol.Phrase) *Finding {
+	f := Finding{Kind: kind, Severity: severity, Scope: scope, Subject: subject, Command: "goddard " + command}
+	f.describe(cause)
+	j.list = append(j.list, f)
 	return &j.list[len(j.list)-1]
 }
 
 // Judge returns what is wrong, the worst first. Several findings may have the same kind and subject.
-func Judge(f *Facts, w Words) []Finding {
-	j := &judgement{Facts: f, Words: w, list: []Finding{}}
+func Judge(f *Facts) []Finding {
+	j := &judgement{Facts: f, list: []Finding{}}
 	j.outage()
 	j.unknownBrokers()
 	j.nameServers()
@@ -39,6 +42,7 @@ func Judge(f *Facts, w Words) []Finding {
 	j.brokers()
 	j.losses()
 	j.disks()
+	j.reportedFaults()
 	j.missingBrokers()
 	j.replicas()
 	j.upkeep()
@@ -48,9 +52,9 @@ func Judge(f *Facts, w Words) []Finding {
 }
 
 // Status returns the findings in facts, dated with the history that the facts contain.
-func Status(f *Facts, w Words, now time.Time) []Finding {
+func Status(f *Facts, now time.Time) []Finding {
 	h, current := HistoryIn(f.Reports)
-	list := Judge(f, w)
+	list := Judge(f)
 	f.dateSightings(list)
 	return Date(list, h, current, now)
 }
@@ -109,7 +113,7 @@ func distinct(list []Finding) []Finding {
 
 // Within returns the findings of a namespace, or all for "". If a fault of the cluster may hide some, one finding says so,
 // without naming anything outside of the namespace.
-func Within(list []Finding, namespace string, w Words) []Finding {
+func Within(list []Finding, namespace string) []Finding {
 	own := slices.DeleteFunc(slices.Clone(list), func(f Finding) bool { return !f.In(namespace) })
 	hiding := slices.DeleteFunc(Of(list, NotChecked, NoMajority, NoLeader, NoMaster, SendsRefused, SendsClosed), func(f Finding) bool {
 		return f.onlyServers || f.Scope == OfTopic
@@ -117,15 +121,16 @@ func Within(list []Finding, namespace string, w Words) []Finding {
 	if namespace == "" || len(hiding) == 0 {
 		return own
 	}
-	own = append(own, Finding{
+	hidden := Finding{
 		Kind:     NotChecked,
 		Severity: hiding[0].Severity,
 		Scope:    OfCluster,
 		Subject:  namespace,
 		Since:    hiding[0].Since,
-		Cause:    w.Say("A fault of the cluster may hide findings of this namespace. Ask the operator of the cluster."),
 		Command:  "goddard status",
-	})
+	}
+	hidden.describe(protocol.Say("A fault of the cluster may hide findings of this namespace. Ask the operator of the cluster."))
+	own = append(own, hidden)
 	sortWorstFirst(own)
 	return own
 }

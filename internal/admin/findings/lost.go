@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -65,16 +64,16 @@ func (f *Facts) recentLosses() (sums []protocol.Lost) {
 func (j *judgement) addLosses(list []protocol.Lost) {
 	largest := list[0]
 	first, sum := largest.First, int64(0)
-	var texts []string
+	var texts []*protocol.Phrase
 	for i, l := range list {
 		first = min(first, l.First)
 		sum += l.Messages
 		if i < maxNamedLosses {
-			texts = append(texts, j.lossText(l))
+			texts = append(texts, lossText(l))
 		}
 	}
 	if len(list) > maxNamedLosses {
-		texts = append(texts, j.Say("Lost in all: %d.", sum))
+		texts = append(texts, protocol.Say("Lost in all: %d.", sum))
 	}
 	scope, subject := OfCluster, j.clusterName()
 	switch {
@@ -83,37 +82,37 @@ func (j *judgement) addLosses(list []protocol.Lost) {
 	case largest.Topic != "":
 		scope, subject = OfTopic, largest.Topic
 	}
-	f := j.add(MessagesLost, Error, scope, subject, "cluster events", strings.Join(texts, " "))
+	f := j.add(MessagesLost, Error, scope, subject, "cluster events", protocol.Join(" ", texts...))
 	f.Since = time.UnixMilli(first)
 	f.count = sum
 }
 
 // lossText returns a sentence about what is lost, and why.
-func (j *judgement) lossText(l protocol.Lost) string {
-	var text string
+func lossText(l protocol.Lost) *protocol.Phrase {
+	var text *protocol.Phrase
 	switch {
 	case l.Topic == "":
-		text = j.Say("Lost messages of other or unknown topics: %d.", l.Messages)
+		text = protocol.Say("Lost messages of other or unknown topics: %d.", l.Messages)
 	case l.Topic == protocol.TopicTransCheckMax:
-		text = j.Say("Lost messages of transactions that were given up: %d.", l.Messages)
+		text = protocol.Say("Lost messages of transactions that were given up: %d.", l.Messages)
 	case protocol.IsDeadLetterTopic(l.Topic):
-		text = j.Say("Lost dead letters that were not resent: %d.", l.Messages)
+		text = protocol.Say("Lost dead letters that were not resent: %d.", l.Messages)
 	case l.Group != "":
-		text = j.Say("Lost unread messages of topic %s: %d.", l.Topic, l.Messages)
+		text = protocol.Say("Lost unread messages of topic %s: %d.", l.Topic, l.Messages)
 	default:
-		text = j.Say("Lost messages of topic %s that had not expired: %d.", l.Topic, l.Messages)
+		text = protocol.Say("Lost messages of topic %s that had not expired: %d.", l.Topic, l.Messages)
 	}
 	switch l.Cause {
 	case protocol.LostByDamage:
-		return text + " " + j.Say("A file was damaged or deleted, and no other broker had them.")
+		return text.And(protocol.Say("A file was damaged or deleted, and no other broker had them."))
 	case protocol.LostByDisk:
-		return text + " " + j.Say("The disk was too full to keep them.")
+		return text.And(protocol.Say("The disk was too full to keep them."))
 	case protocol.LostBySize:
-		return text + " " + j.Say("They did not fit into fileReservedBytes.")
+		return text.And(protocol.Say("They did not fit into fileReservedBytes."))
 	case protocol.LostByExpiry:
-		return text + " " + j.Say("They have expired: let the group catch up, or raise the retention time.")
+		return text.And(protocol.Say("They have expired: let the group catch up, or raise the retention time."))
 	case protocol.LostByElection:
-		return text + " " + j.Say("A broker that lacked them has become the master.")
+		return text.And(protocol.Say("A broker that lacked them has become the master."))
 	}
 	return text
 }

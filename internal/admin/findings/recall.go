@@ -84,7 +84,7 @@ func (j *judgement) recallGroups() {
 		if found[e.key()] || over {
 			continue
 		}
-		e.Cause = j.Say("Last known, because not all brokers can check it now: %s", e.Cause)
+		e.describe(protocol.Say("Last known, because not all brokers can check it now: %s", e.Cause))
 		e.Since = e.Latest
 		e.recalled = true
 		j.list = append(j.list, e.Finding)

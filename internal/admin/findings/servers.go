@@ -40,8 +40,7 @@ func (j *judgement) explained(group, addr string) bool {
 // outage adds the one cause of the many things that go wrong when servers fail, and the impaired servers.
 func (j *judgement) outage() {
 	if o := j.Outage; o != nil {
-		cause, remedy := o.Describe(j.Say)
-		f := j.add(NoMajority, Error, OfServer, j.clusterName(), describeCluster, cause+"\n"+remedy)
+		f := j.add(NoMajority, Error, OfServer, j.clusterName(), describeCluster, o.Describe())
 		switch o.Cause {
 		case clusteradmin.NoLeader:
 			f.Kind, f.grace = NoLeader, electionGrace
@@ -57,7 +56,7 @@ func (j *judgement) outage() {
 		}
 	}
 	for _, i := range j.State.Impairments() {
-		f := j.add(ServerImpaired, Warning, OfServer, i.Server, describeCluster, clusteradmin.DescribeImpairment(&i, j.Say))
+		f := j.add(ServerImpaired, Warning, OfServer, i.Server, describeCluster, clusteradmin.DescribeImpairment(&i))
 		if i.Probation {
 			f.Severity = Notice
 		}
@@ -66,24 +65,24 @@ func (j *judgement) outage() {
 
 // unknownBrokers adds why nothing is known about the brokers.
 func (j *judgement) unknownBrokers() {
-	add := func(kind Kind, severity Severity, cause string) {
+	add := func(kind Kind, severity Severity, cause *protocol.Phrase) {
 		j.add(kind, severity, OfCluster, j.clusterName(), describeCluster, cause)
 	}
 	switch {
 	case j.Confined:
 		if j.ChecksErr == nil { // Otherwise not even they were checked.
 			j.add(NotChecked, Notice, OfCluster, j.clusterName(), "acl grant --help",
-				j.Say("Only consumer groups were checked, because this user may not see the servers.")).onlyServers = true
+				protocol.Say("Only consumer groups were checked, because this user may not see the servers.")).onlyServers = true
 		}
 		j.recallTopics()
 	case len(j.Nodes) == 0 && protocol.CodeOf(j.Fault) == protocol.NoPermission:
-		add(NotChecked, Error, j.Say("The name servers refuse the request. Check the keys of the command. A console that runs alone needs those of an administrator, and --auth at all servers."))
+		add(NotChecked, Error, protocol.Say("The name servers refuse the request. Check the keys of the command. A console that runs alone needs those of an administrator, and --auth at all servers."))
 	case !j.NoBrokers || j.refusing():
 	case j.Fault != nil:
-		cause := j.Say("The state of the brokers is unknown, because the name servers do not respond or know none.")
-		add(NotChecked, Error, cause+" ("+j.Fault.Error()+")")
+		cause := protocol.Say("The state of the brokers is unknown, because the name servers do not respond or know none.")
+		add(NotChecked, Error, cause.And(protocol.Verbatim("("+j.Fault.Error()+")")))
 	default:
-		add(NoMaster, Error, j.Say("No broker is registered at the name servers."))
+		add(NoMaster, Error, protocol.Say("No broker is registered at the name servers."))
 	}
 }
 
@@ -110,13 +109,13 @@ func (j *judgement) nameServers() {
 		// Controllers report their servers themselves, perhaps under other addresses.
 		case !s.Responds && j.State == nil && len(j.Nodes) > 0:
 			j.add(ServerDown, Warning, OfCluster, s.Addr, describeCluster,
-				j.Say("The name server at %s does not respond.", s.Addr)).grace = restartGrace
+				protocol.Say("The name server at %s does not respond.", s.Addr)).grace = restartGrace
 		}
 	}
 	j.unregisteredBrokers()
 	for _, addr := range admin.SortedKeys(clashes) {
 		j.add(NameClash, Warning, OfCluster, addr, describeCluster,
-			j.Say("%s is refused, because another cluster has the name %s: give it another brokerName", addr, clashes[addr]))
+			protocol.Say("%s is refused, because another cluster has the name %s: give it another brokerName", addr, clashes[addr]))
 	}
 }
 
@@ -132,7 +131,7 @@ func (j *judgement) unregisteredBrokers() {
 		known := func(name string) bool { return slices.Contains(s.Groups[j.Cluster], name) || s.Clashes.Has(name) }
 		if lacking := slices.DeleteFunc(slices.Clone(all), known); s.Groups != nil && len(lacking) > 0 {
 			j.add(Unregistered, Warning, OfCluster, s.Addr, describeCluster,
-				j.Say("The name server at %s lacks brokers that another one has: %s. Its clients neither send to their queues nor read them. Add it to the namesrvAddr of these brokers.",
+				protocol.Say("The name server at %s lacks brokers that another one has: %s. Its clients neither send to their queues nor read them. Add it to the namesrvAddr of these brokers.",
 					s.Addr, admin.FirstOf(lacking))).grace = restartGrace
 		}
 	}
@@ -141,17 +140,17 @@ func (j *judgement) unregisteredBrokers() {
 // missingBrokers adds the brokers that are no longer registered, and the broker groups without a master.
 func (j *judgement) missingBrokers() {
 	for _, b := range j.Missing {
-		title := j.Node(b.Title())
+		title := titleOf(b.Node)
 		var f *Finding
 		switch {
 		case j.explained(b.Name, b.Addr):
 			continue
 		case b.NoMaster:
 			f = j.add(NoMaster, Error, OfCluster, b.Name, describeCluster,
-				j.Say("Broker %s at %s has been missing for %s, and its group has no master that responds.", title, b.Addr, j.Since(b.Seen)))
+				protocol.Say("Broker %s at %s has been missing for %s, and its group has no master that responds.", title, b.Addr, protocol.Since(b.Seen)))
 		default:
 			f = j.add(ServerDown, Warning, OfCluster, b.Addr, describeCluster,
-				j.Say("Broker %s at %s has been missing for %s. Its group still has a master.", title, b.Addr, j.Since(b.Seen)))
+				protocol.Say("Broker %s at %s has been missing for %s. Its group still has a master.", title, b.Addr, protocol.Since(b.Seen)))
 		}
 		f.Since, f.grace = b.Seen, restartGrace
 	}
@@ -165,35 +164,35 @@ func (j *judgement) missingBrokers() {
 // masterless adds a broker group without a master. If no controller elects another one, it has none while that one restarts.
 func (j *judgement) masterless(group string) {
 	grace := restartGrace
-	var remedy string
+	var remedy *protocol.Phrase
 	switch {
 	case j.State != nil || j.Elected:
 		grace = electionGrace
-		remedy = j.Say("'goddard cluster elect %s' shows its brokers, and the log of the leader says why none is elected.", group)
+		remedy = protocol.Say("'goddard cluster elect %s' shows its brokers, and the log of the leader says why none is elected.", group)
 	case slices.Contains(j.Absent, group):
-		remedy = j.Say("None of its brokers runs: start one, or retire the group with 'goddard broker forget'.")
+		remedy = protocol.Say("None of its brokers runs: start one, or retire the group with 'goddard broker forget'.")
 	default:
-		remedy = j.Say("Start it. If it is lost, run 'goddard config set brokerRole=SYNC_MASTER --broker HOST:PORT' for a slave.")
+		remedy = protocol.Say("Start it. If it is lost, run 'goddard config set brokerRole=SYNC_MASTER --broker HOST:PORT' for a slave.")
 	}
-	j.add(NoMaster, Error, OfCluster, group, describeCluster, j.Say("The group %s has no master.", group)+" "+remedy).grace = grace
+	j.add(NoMaster, Error, OfCluster, group, describeCluster, protocol.Say("The group %s has no master.", group).And(remedy)).grace = grace
 }
 
 // brokers adds what is wrong with the registered brokers.
 func (j *judgement) brokers() {
 	for i := range j.Nodes {
 		n := &j.Nodes[i]
-		switch title := j.Node(n.Title()); {
+		switch title := titleOf(n.Node); {
 		case n.Refused:
-			j.add(NotChecked, Error, OfBroker, n.Addr, "acl refusals", j.Say("Broker %s at %s refuses the credentials.", title, n.Addr))
+			j.add(NotChecked, Error, OfBroker, n.Addr, "acl refusals", protocol.Say("Broker %s at %s refuses the credentials.", title, n.Addr))
 		case n.Untrusted != nil:
 			j.untrusted(OfBroker, n.Addr, n.Untrusted)
 		case n.Table != nil:
 			j.sends(n, title)
-			j.storage(n, title)
+			j.tier(n, title)
 			j.neededSlaves(n)
 			j.diverged(n)
 		case !j.explained(n.Name, n.Addr):
-			j.add(ServerDown, Error, OfBroker, n.Addr, describeCluster, j.Say("Broker %s at %s does not respond.", title, n.Addr)).grace = restartGrace
+			j.add(ServerDown, Error, OfBroker, n.Addr, describeCluster, protocol.Say("Broker %s at %s does not respond.", title, n.Addr)).grace = restartGrace
 		}
 	}
 }
@@ -201,44 +200,14 @@ func (j *judgement) brokers() {
 // failedFor is how long a broker is reported after a send has failed there.
 const failedFor = 10 * time.Minute
 
-// sends adds the messages that a broker refuses or gives up.
-func (j *judgement) sends(n *clusteradmin.NodeInfo, title string) {
+// sends adds the messages that a broker refuses.
+func (j *judgement) sends(n *clusteradmin.NodeInfo, title *protocol.Phrase) {
 	explained := j.explained(n.Name, n.Addr)
 	if reason := n.Table[protocol.SendRefusalKey]; reason != "" && !explained {
-		j.add(SendsRefused, Error, OfBroker, n.Addr, describeCluster, j.Say("%s refuses sends: %s", n.Name, reason))
+		j.add(SendsRefused, Error, OfBroker, n.Addr, describeCluster, protocol.Say("%s refuses sends: %s", n.Name, reason))
 	} else if last := j.lastFailedSend(n); time.Since(last) < failedFor && !explained {
 		j.add(SendsFailed, Notice, OfBroker, n.Addr, "cluster events",
-			j.Say("Broker %s refused messages %s ago: %d since its start.", title, j.Since(last), int64(n.Number("putMessageFailedTimes"))))
-	}
-	for topic := range strings.FieldsSeq(n.Table[protocol.RefusedTopicsKey]) {
-		text := j.Say("%s refuses sends to topic %s, because unread messages fill the disk: %s", n.Name, topic, protocol.HoldRemedy(topic))
-		if slices.Contains(strings.Fields(n.Table[protocol.RefusedEndlessKey]), topic) {
-			text = j.Say("%s refuses sends to topic %s, because the disk is full and its messages never expire: %s",
-				n.Name, topic, protocol.EndlessRemedy(topic))
-		}
-		j.add(TopicRefused, Error, OfTopic, topic, "topic describe "+admin.ShellWord(topic), text)
-	}
-	j.mixedNamespaces(n)
-	if count := int64(n.Number(protocol.UnaskedKey)); count > 0 {
-		j.add(Unasked, Warning, OfCluster, n.Name, "transaction list",
-			j.Say("Transactions that %s cannot ask any producer about: %d, most of them of producer group %s. Start a producer of that group. Some clients connect only with their first send.",
-				title, count, n.Table[protocol.UnaskedGroupKey])).grace = deploymentGrace
-	}
-	if count := int64(n.Number(protocol.UndecidedKey)); count > 0 {
-		j.add(Undecided, Warning, OfCluster, n.Name, "transaction resume --help",
-			j.Say("Transactions that %s has given up in the last %d minutes, because no producer decided them: %d.",
-				title, protocol.RecentMinutes, count)).count = count
-	}
-}
-
-// mixedNamespaces adds the topics that two namespaces use at a broker without enableNamespaces.
-func (j *judgement) mixedNamespaces(n *clusteradmin.NodeInfo) {
-	for word := range strings.FieldsSeq(n.Table[protocol.MixedNamespacesKey]) {
-		if names := strings.Split(word, ","); len(names) == 3 {
-			j.add(MixedNamespaces, Warning, OfTopic, names[0], "topic describe "+admin.ShellWord(names[0]),
-				j.Say("The namespaces %s and %s share the messages of topic %s, because %s ignores namespaces. Give each its own topic, or turn namespaces on.",
-					names[1], names[2], names[0], n.Name))
-		}
+			protocol.Say("Broker %s refused messages %s ago: %d since its start.", title, protocol.Since(last), int64(n.Number("putMessageFailedTimes"))))
 	}
 }
 
@@ -254,7 +223,7 @@ func (j *judgement) lastFailedSend(n *clusteradmin.NodeInfo) time.Time {
 func (j *judgement) diverged(n *clusteradmin.NodeInfo) {
 	if reason := n.Table[protocol.DivergedKey]; reason != "" {
 		j.add(ReplicaBehind, Error, OfBroker, n.Addr, describeCluster,
-			j.Say("The slave %s of broker %s is not in sync.", n.Addr, n.Name)+" ("+reason+")")
+			protocol.Say("The slave %s of broker %s is not in sync.", n.Addr, n.Name).And(protocol.Verbatim("("+reason+")")))
 	}
 }
 
@@ -268,7 +237,7 @@ func (j *judgement) neededSlaves(n *clusteradmin.NodeInfo) {
 	}
 	if connected, needed := len(j.Replicas[i].Connections), int(n.Number(protocol.NeededSlavesKey)); connected < needed {
 		j.add(ServerDown, Warning, OfCluster, n.Name, describeCluster,
-			j.Say("Slaves that are connected to the master of %s: %d of %d (inSyncReplicas). Sends get SLAVE_NOT_AVAILABLE.",
+			protocol.Say("Slaves that are connected to the master of %s: %d of %d (inSyncReplicas). Sends get SLAVE_NOT_AVAILABLE.",
 				n.Name, connected, needed)).grace = restartGrace
 	}
 }
@@ -276,17 +245,16 @@ func (j *judgement) neededSlaves(n *clusteradmin.NodeInfo) {
 // tierLateAfter is the delay from which uploads to the tiered store are reported.
 const tierLateAfter = time.Minute
 
-// storage adds what is wrong with the segments and the tiered store of a broker.
-func (j *judgement) storage(n *clusteradmin.NodeInfo, title string) {
-	if count := int64(n.Number(protocol.IncompleteQueuesKey)); count > 0 {
-		j.add(Incomplete, Warning, OfBroker, n.Addr, "cluster events",
-			j.Say("Queues of which broker %s lacks moved messages: %d.", title, count)).grace = deploymentGrace
-	}
+// tier adds a master that is late with its uploads to the tiered store.
+func (j *judgement) tier(n *clusteradmin.NodeInfo, title *protocol.Phrase) {
 	overdue, fault := time.Duration(n.Number(protocol.TierOverdueKey))*time.Millisecond, n.Table[protocol.TierFaultKey]
 	if n.ID == protocol.MasterID && (fault != "" || overdue >= tierLateAfter) {
 		since := time.Now().Add(-overdue)
-		cause := j.Say("Broker %s is %s late with its uploads to the tiered store. Its disk fills up meanwhile.", title, j.Since(since))
-		f := j.add(TierLate, Warning, OfBroker, n.Addr, describeCluster, strings.TrimSpace(cause+" "+fault))
+		cause := protocol.Say("Broker %s is %s late with its uploads to the tiered store. Its disk fills up meanwhile.", title, protocol.Since(since))
+		if fault != "" {
+			cause = cause.And(protocol.Verbatim(fault))
+		}
+		f := j.add(TierLate, Warning, OfBroker, n.Addr, describeCluster, cause)
 		f.Since, f.grace = since, tierLateAfter
 	}
 }
@@ -298,9 +266,9 @@ func (j *judgement) replicas() {
 			if slave.InSync || j.explained(r.Name, r.Addr) {
 				continue
 			}
-			cause := j.Say("The slave %s of broker %s is not in sync.", j.SlaveAddr(r.Name, slave), r.Name)
+			cause := protocol.Say("The slave %s of broker %s is not in sync.", j.SlaveAddr(r.Name, slave), r.Name)
 			if slave.Behind > 0 {
-				cause += " " + j.Say("It is %d bytes behind.", slave.Behind)
+				cause = cause.And(protocol.Say("It is %d bytes behind.", slave.Behind))
 			}
 			j.add(ReplicaBehind, Warning, OfBroker, r.Addr, describeCluster, cause).grace = deploymentGrace
 		}

@@ -15,7 +15,7 @@ func TestDivergedSlaveIsAnError(t *testing.T) {
 	t.Parallel()
 	slave := clusteradmin.NodeInfo{Table: map[string]string{protocol.DivergedKey: "it has other messages"}}
 	slave.Name, slave.Addr, slave.ID = "broker-a", "mq2:10911", 1
-	list := Of(Judge(&Facts{Nodes: []clusteradmin.NodeInfo{slave}}, English{}), ReplicaBehind)
+	list := Of(Judge(&Facts{Nodes: []clusteradmin.NodeInfo{slave}}), ReplicaBehind)
 	if len(list) != 1 || list[0].Severity != Error || list[0].grace != 0 || !strings.Contains(list[0].Cause, "other messages") {
 		t.Errorf("findings: %+v", list)
 	}

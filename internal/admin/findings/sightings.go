@@ -62,7 +62,7 @@ func (f *Facts) reportSightings(ctx context.Context, a *admin.Conn) {
 // unconfirmed returns the findings that would count as just begun at every call.
 func (f *Facts) unconfirmed() (list []Sighting) {
 	h, _ := HistoryIn(f.Reports)
-	for _, found := range Judge(f, English{}) {
+	for _, found := range Judge(f) {
 		lasts := func(e Episode) bool { return e.key() == found.key() && e.Until.IsZero() }
 		if found.grace > 0 && found.Since.IsZero() && !slices.ContainsFunc(h, lasts) && len(list) < maxOpen {
 			list = append(list, Sighting{Kind: found.Kind, Subject: found.Subject})

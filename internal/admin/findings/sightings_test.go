@@ -37,7 +37,7 @@ func TestFaultOfOneCallerComesToNeedAPerson(t *testing.T) {
 		f.Nodes[0].Table = map[string]string{}
 		f.Sightings = server.Answer(step.host, Query{View: "view", Sightings: f.unconfirmed()}, now)
 		var got Severity
-		for _, found := range Of(Status(f, English{}, now), ServerDown) {
+		for _, found := range Of(Status(f, now), ServerDown) {
 			got = found.Severity
 		}
 		if got != step.want {

@@ -17,19 +17,18 @@ import (
 func (j *judgement) upkeep() {
 	for _, b := range j.Backups {
 		if reason := b.Failure(); reason != "" {
-			j.add(BackupFailed, Warning, OfCluster, b.URL, "backup status", j.Say("The last backup to %s has failed: %s", b.URL, reason))
+			j.add(BackupFailed, Warning, OfCluster, b.URL, "backup status", protocol.Say("The last backup to %s has failed: %s", b.URL, reason))
 		}
 		if b.Late {
-			j.add(BackupLate, Warning, OfCluster, b.URL, "backup status", j.Say("The backups to %s are late.", b.URL))
+			j.add(BackupLate, Warning, OfCluster, b.URL, "backup status", protocol.Say("The backups to %s are late.", b.URL))
 		}
 	}
-	j.keptLimits()
 	j.unconfirmedOwners()
 	j.certificates()
 	j.openServers()
 	j.plainLogins()
 	if open := accessadmin.Unprotected(j.Nodes); len(open) > 0 {
-		cause := j.Say("Access control is not enforced at %s, unlike at the other brokers. Start these servers with --auth.", strings.Join(open, ", "))
+		cause := protocol.Say("Access control is not enforced at %s, unlike at the other brokers. Start these servers with --auth.", strings.Join(open, ", "))
 		j.add(Unprotected, Warning, OfCluster, j.clusterName(), describeCluster, cause).grace = deploymentGrace
 	}
 	i := slices.IndexFunc(j.Nodes, func(n clusteradmin.NodeInfo) bool {
@@ -38,7 +37,7 @@ func (j *judgement) upkeep() {
 	})
 	if i >= 0 && j.Mirror == nil { // A mirror takes the format of its source.
 		j.add(UpgradeOpen, Notice, OfCluster, j.clusterName(), "cluster upgrade finish",
-			j.Say("The upgrade is not finished: the previous version can run again, and features of data format %d wait. When all servers run the new version, run 'goddard cluster upgrade finish'.",
+			protocol.Say("The upgrade is not finished: the previous version can run again, and features of data format %d wait. When all servers run the new version, run 'goddard cluster upgrade finish'.",
 				int(j.Nodes[i].Number(protocol.FormatKey))))
 	}
 }
@@ -58,28 +57,11 @@ func (j *judgement) openServers() {
 	slices.Sort(unchosen)
 	if len(unchosen) > 0 {
 		j.add(OpenToNetwork, Warning, OfCluster, j.clusterName(), "doctor",
-			j.Say("Whoever reaches %s can read and delete everything. Start with --auth, or with --auth=off if you trust the network.",
+			protocol.Say("Whoever reaches %s can read and delete everything. Start with --auth, or with --auth=off if you trust the network.",
 				strings.Join(unchosen, ", ")))
 	} else if slices.ContainsFunc(reports, func(r Report) bool { return r.Open }) {
 		j.add(OpenToNetwork, Notice, OfCluster, j.clusterName(), "doctor",
-			j.Say("With --auth=off, whoever reaches the servers can read and delete everything."))
-	}
-}
-
-// keptLimits adds the brokers that do not apply a lower limit in their settings.
-func (j *judgement) keptLimits() {
-	for i := range j.Nodes {
-		n := &j.Nodes[i]
-		if kept := n.Table[protocol.KeptLimitsKey]; kept != "" {
-			target := n.Addr // The limit of a slave must not become that of its master.
-			if n.ID == protocol.MasterID {
-				target = n.Name
-			}
-			command := n.Table[protocol.KeptCommandKey] + " --broker " + target + " --force"
-			j.add(LimitKept, Warning, OfBroker, n.Addr, command,
-				j.Say("Broker %s does not apply a lower limit in its settings, and keeps %s. Correct the settings, or run 'goddard %s'.",
-					j.Node(n.Title()), kept, command))
-		}
+			protocol.Say("With --auth=off, whoever reaches the servers can read and delete everything."))
 	}
 }
 
@@ -91,7 +73,7 @@ func (j *judgement) unconfirmedOwners() {
 		deletes := prunes || n.Table[protocol.TierBytesKey] != ""
 		if deletes && n.ID == protocol.MasterID && n.Table[protocol.UnconfirmedKey] != "" {
 			j.add(Unconfirmed, Warning, OfBroker, n.Addr, "cluster declare --original --data DIRECTORY",
-				j.Say("Broker %s has a new address, and may run on a disk snapshot, so it deletes no tiered objects or old backups. Stop its server, and declare it the original, or with --copy a copy.", n.Name))
+				protocol.Say("Broker %s has a new address, and may run on a disk snapshot, so it deletes no tiered objects or old backups. Stop its server, and declare it the original, or with --copy a copy.", n.Name))
 		}
 	}
 }
@@ -103,33 +85,33 @@ const mirrorLateAfter = time.Minute
 func (j *judgement) mirror() {
 	const command = "mirror status"
 	for _, m := range j.Conflicts {
-		j.add(MirrorConflict, Error, OfCluster, m.Name, command, j.Say("Conflict of two sites in %s: %s", m.Name, m.Conflict))
+		j.add(MirrorConflict, Error, OfCluster, m.Name, command, protocol.Say("Conflict of two sites in %s: %s", m.Name, m.Conflict))
 	}
 	if j.Mirror == nil {
 		return
 	}
-	behind := func(subject, cause string) {
+	behind := func(subject string, cause *protocol.Phrase) {
 		j.add(MirrorBehind, Warning, OfCluster, subject, command, cause).grace = restartGrace
 	}
 	if j.Mirror.Unfinished() {
-		behind(j.clusterName(), j.Say("A cut-over is not finished, and clients may depend on both sites."))
+		behind(j.clusterName(), protocol.Say("A cut-over is not finished, and clients may depend on both sites."))
 	}
 	for _, f := range j.Mirror.Faults {
-		behind(f.Server, j.Say("Server %s of the mirror: %s", f.Server, f.Reason))
+		behind(f.Server, protocol.Say("Server %s of the mirror: %s", f.Server, f.Reason))
 	}
 	for _, m := range j.Mirror.Copies {
 		for _, l := range m.Lacks {
-			behind(m.Server, j.Say("The copy of %s at %s cannot take over: %s", m.Name, m.Server, l.Text))
+			behind(m.Server, protocol.Say("The copy of %s at %s cannot take over: %s", m.Name, m.Server, l.Text))
 		}
 		switch {
 		case m.State == protocol.MirrorStopped:
-			j.add(MirrorStopped, Error, OfCluster, m.Name, command, j.Say("The copy of %s at %s has stopped: %s", m.Name, m.Server, m.Reason))
+			j.add(MirrorStopped, Error, OfCluster, m.Name, command, protocol.Say("The copy of %s at %s has stopped: %s", m.Name, m.Server, m.Reason))
 		case m.State == protocol.MirrorConnecting:
-			behind(m.Server, j.Say("The copy of %s at %s cannot read the source: %s", m.Name, m.Server, m.Reason))
+			behind(m.Server, protocol.Say("The copy of %s at %s cannot read the source: %s", m.Name, m.Server, m.Reason))
 		case m.State == protocol.MirrorCopying && len(m.Lacks) == 0:
-			behind(m.Server, j.Say("The copy of %s at %s is not complete yet.", m.Name, m.Server))
+			behind(m.Server, protocol.Say("The copy of %s at %s is not complete yet.", m.Name, m.Server))
 		case m.State == protocol.MirrorFollowing && m.LagMillis > mirrorLateAfter.Milliseconds():
-			behind(m.Server, j.Say("The copy of %s at %s is %d seconds behind the source.", m.Name, m.Server, m.LagMillis/1000))
+			behind(m.Server, protocol.Say("The copy of %s at %s is %d seconds behind the source.", m.Name, m.Server, m.LagMillis/1000))
 		}
 	}
 }

@@ -105,7 +105,7 @@ func (t *Teller) ask(ctx context.Context, h *protocol.FindCopiesHeader) (*findin
 }
 
 // notes returns why copies may be missing.
-func (f *finding) notes() (notes []Text) {
+func (f *finding) notes() (notes []*protocol.Phrase) {
 	for _, a := range f.answers {
 		switch {
 		case a.NoIndex:
@@ -118,7 +118,7 @@ func (f *finding) notes() (notes []Text) {
 }
 
 // explain returns what was searched in vain, and whether the message may have expired.
-func (f *finding) explain(q Query) []Text {
+func (f *finding) explain(q Query) []*protocol.Phrase {
 	if len(f.answers) == 0 {
 		return nil
 	}
@@ -138,13 +138,13 @@ func (f *finding) explain(q Query) []Text {
 	searched := say("Searched at %s: all topics that you may read, with their waiting messages, retries and dead letters.", where)
 	switch {
 	case topics == 0 && len(silent) == 0 && q.Topic != "":
-		return []Text{say("Topic %s does not exist at %s, or you may not read it.", q.Topic, where)}
+		return []*protocol.Phrase{say("Topic %s does not exist at %s, or you may not read it.", q.Topic, where)}
 	case topics == 0 && len(silent) == 0:
-		return []Text{say("There is no topic at %s that you may read.", where)}
+		return []*protocol.Phrase{say("There is no topic at %s that you may read.", where)}
 	case q.Topic != "":
 		searched = say("Searched at %s: topic %s, with its waiting messages, retries and dead letters.", where, q.Topic)
 	}
-	texts := []Text{searched}
+	texts := []*protocol.Phrase{searched}
 	if !q.Since.IsZero() {
 		texts = append(texts, say("Messages stored before %s were left out.", q.Since))
 	}
@@ -157,7 +157,7 @@ func (f *finding) explain(q Query) []Text {
 	return append(texts, expiryText(expiry, q))
 }
 
-func expiryText(e protocol.Expiry, q Query) Text {
+func expiryText(e protocol.Expiry, q Query) *protocol.Phrase {
 	oldest, complete := time.UnixMilli(e.Oldest), time.UnixMilli(e.CompleteFrom)
 	switch {
 	case e.CompleteFrom == 0:

@@ -134,33 +134,33 @@ func describeReader(c *Copy, r *protocol.MessageReader) Step {
 	return step
 }
 
-func describeWaiting(r *protocol.MessageReader, who Text) Text {
+func describeWaiting(r *protocol.MessageReader, who *protocol.Phrase) *protocol.Phrase {
 	text := say("Not read yet by %s.", who)
 	if r.Deliveries > 0 {
 		text = say("Not acknowledged by %s, which will get it again. Deliveries so far: %d.", who, r.Deliveries)
 	}
 	if r.Ahead > 0 {
-		text = text.and(say("Messages ahead of it: %d.", r.Ahead))
+		text = text.And(say("Messages ahead of it: %d.", r.Ahead))
 	}
 	switch {
 	case r.Stopped:
-		text = text.and(say("The group is stopped."))
+		text = text.And(say("The group is stopped."))
 	case r.Connected == 0 && !r.Pops: // Consumers that pop need not send heartbeats.
-		text = text.and(say("No member is connected."))
+		text = text.And(say("No member is connected."))
 	case r.Unsubscribed:
-		text = text.and(say("No member subscribes to it."))
+		text = text.And(say("No member subscribes to it."))
 	case r.Filter != "":
-		text = text.and(say("Its filter will reject it: %s", r.Filter))
+		text = text.And(say("Its filter will reject it: %s", r.Filter))
 	}
 	return text
 }
 
-func describeHeld(r *protocol.MessageReader, who Text) Text {
+func describeHeld(r *protocol.MessageReader, who *protocol.Phrase) *protocol.Phrase {
 	if r.Behind > 0 {
 		return say("Received by %s, and possibly finished. The group's offset waits at an earlier message. Distance: %d.",
 			readerName(r.Group, cmp.Or(r.Member, r.Holder)), r.Behind)
 	}
-	var text Text
+	var text *protocol.Phrase
 	switch {
 	case r.Member != "":
 		text = say("Held by %s.", who)
@@ -172,19 +172,19 @@ func describeHeld(r *protocol.MessageReader, who Text) Text {
 		text = say("Held by %s. Brokers cannot tell which member has it.", who)
 	}
 	if !r.Pops {
-		return text.and(say("Brokers learn that it is finished only when the group commits its offset."))
+		return text.And(say("Brokers learn that it is finished only when the group commits its offset."))
 	}
 	if r.Deliveries > 1 {
-		text = text.and(say("Deliveries so far: %d.", r.Deliveries))
+		text = text.And(say("Deliveries so far: %d.", r.Deliveries))
 	}
 	if r.VisibleAt > 0 {
-		text = text.and(say("Without an acknowledgement, it returns at %s.", time.UnixMilli(r.VisibleAt)))
+		text = text.And(say("Without an acknowledgement, it returns at %s.", time.UnixMilli(r.VisibleAt)))
 	}
 	return text
 }
 
 // describePassed says what the brokers can tell about a message that a reader is past.
-func describePassed(r *protocol.MessageReader, who Text) Text {
+func describePassed(r *protocol.MessageReader, who *protocol.Phrase) *protocol.Phrase {
 	switch {
 	case r.AfterStart && (r.Pops || r.Connected == 0): // The broker does not know the filter.
 		return say("Consumed by %s, unless its filter rejected it.", who)

@@ -52,7 +52,7 @@ type Step struct {
 	// Time is zero for a step that describes the present.
 	Time time.Time
 	Kind Kind
-	Text Text
+	Text *protocol.Phrase
 	// Group is the consumer group that the step is about, and Client the id or address of a client. Reason is why an
 	// attempt has failed. All may be empty.
 	Group, Client, Reason string
@@ -121,7 +121,7 @@ func (s *Story) addStoredSteps() {
 
 // describeShared describes a copy that is no retry and no dead letter. before is the previous such copy, or nil. The
 // kind is empty if the broker has only moved the copy.
-func describeShared(c, before *Copy) (Kind, Text) {
+func describeShared(c, before *Copy) (Kind, *protocol.Phrase) {
 	if before == nil {
 		before = &Copy{}
 	}
@@ -129,13 +129,13 @@ func describeShared(c, before *Copy) (Kind, Text) {
 	case c.Early:
 		return Scheduled, say("An operator asked to deliver it early")
 	case c.Cancels && before.Cancels:
-		return "", Text{}
+		return "", nil
 	case c.Cancels:
 		return Cancelled, say("Delivery was cancelled")
 	case c.Topic == protocol.TopicTransCheckMax:
 		return GivenUp, say("The broker gave up the transaction, because no producer reported an outcome")
 	case c.Target != "" && (c.Topic == before.Topic || before.Early):
-		return "", Text{}
+		return "", nil
 	case c.Topic == protocol.TopicTransHalf && before.Topic == protocol.TopicTransCheckMax:
 		return Prepared, say("The transaction was resumed")
 	case c.Topic == protocol.TopicTransHalf:
@@ -152,7 +152,7 @@ func describeShared(c, before *Copy) (Kind, Text) {
 
 // describeOwn describes a retry or dead letter. before is the previous one of its group, or nil. The kind is empty if
 // the broker has only moved the copy.
-func describeOwn(c, before *Copy) (Kind, Text) {
+func describeOwn(c, before *Copy) (Kind, *protocol.Phrase) {
 	if before == nil {
 		before = &Copy{}
 	}
@@ -164,7 +164,7 @@ func describeOwn(c, before *Copy) (Kind, Text) {
 	case before.Target == c.Topic && sameAttempt:
 		return RetryDue, say("Ready for attempt %d of %s", c.Attempts+1, who)
 	case c.Popped && before.Topic == protocol.RetryTopic(c.Group) && sameAttempt:
-		return "", Text{}
+		return "", nil
 	case c.ReturnedBy != "" && before.ReturnedBy == "":
 		return Lane, say("Lane %s handed it back to %s", c.ReturnedBy, who)
 	case c.Popped && sameAttempt && (before.Popped || !c.Resent):
@@ -178,7 +178,7 @@ func describeOwn(c, before *Copy) (Kind, Text) {
 }
 
 // describeWait describes the present state of a wait. The kind is empty if a copy shows how the wait has ended.
-func describeWait(w *Copy) (Kind, Text) {
+func describeWait(w *Copy) (Kind, *protocol.Phrase) {
 	due := w.wait.Due
 	if due.IsZero() && w.Due > 0 {
 		due = time.UnixMilli(w.Due)
@@ -197,11 +197,11 @@ func describeWait(w *Copy) (Kind, Text) {
 	case state == IsUnknown:
 		return Unknown, say("It is unknown whether it was delivered.")
 	}
-	return "", Text{}
+	return "", nil
 }
 
 // readerName names a group, or one of its members, within a sentence.
-func readerName(group, member string) Text {
+func readerName(group, member string) *protocol.Phrase {
 	if member != "" {
 		return say("member %s of group %s", member, group)
 	}

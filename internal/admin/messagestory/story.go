@@ -47,7 +47,7 @@ type Query struct {
 type Result struct {
 	Stories []*Story
 	// Notes says what may be missing. If there is no story, it says what was searched, and which messages have expired.
-	Notes []Text
+	Notes []*protocol.Phrase
 	// TracesCut is true if a broker has more trace messages than Teller.Max. The oldest events are missing then.
 	TracesCut bool
 	// TraceFaults lists the trace messages that could not be decoded.
@@ -128,13 +128,13 @@ func (t *Teller) Find(ctx context.Context, q Query) (*Result, error) {
 	}
 	firsts := t.newestMessages(found.copies, result)
 	result.Stories = make([]*Story, len(firsts))
-	notes := make([][]Text, len(firsts))
+	notes := make([][]*protocol.Phrase, len(firsts))
 	errs := make([]error, len(firsts))
 	parallel.Each(parallelStories, firsts, func(i int, c *Copy) {
 		result.Stories[i], notes[i], errs[i] = t.tell(ctx, c)
 	})
 	for _, note := range slices.Concat(notes...) {
-		if !slices.ContainsFunc(result.Notes, func(other Text) bool { return other.String() == note.String() }) {
+		if !slices.ContainsFunc(result.Notes, func(other *protocol.Phrase) bool { return other.String() == note.String() }) {
 			result.Notes = append(result.Notes, note)
 		}
 	}
@@ -157,7 +157,7 @@ func (t *Teller) Of(ctx context.Context, m *messageadmin.Stored) (*Result, error
 }
 
 // Explain returns what a search for a query covers, and which messages have expired. It is for a search without result.
-func (t *Teller) Explain(ctx context.Context, q Query) ([]Text, error) {
+func (t *Teller) Explain(ctx context.Context, q Query) ([]*protocol.Phrase, error) {
 	found, err := t.search(ctx, q)
 	if len(found.copies) > 0 {
 		return nil, err
@@ -197,7 +197,7 @@ func (t *Teller) maySee(group string) bool {
 }
 
 // tell returns the story of the message that a copy belongs to, without traced events.
-func (t *Teller) tell(ctx context.Context, known *Copy) (*Story, []Text, error) {
+func (t *Teller) tell(ctx context.Context, known *Copy) (*Story, []*protocol.Phrase, error) {
 	found, err := t.copiesOf(ctx, known, true)
 	if w := lastWaiting(found.copies); w != nil && t.examineWait(ctx, w, found.copies) {
 		// The message may have been delivered after the first search.

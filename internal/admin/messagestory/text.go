@@ -4,37 +4,23 @@
 package messagestory
 
 import (
-	"fmt"
-	"slices"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Text is a sentence that the console can translate. An argument may be a Text or a time.Time.
-type Text struct {
-	format string
-	args   []any
-}
+// Moment is a time as an argument of a story's phrase. The console shows it in the reader's zone.
+type Moment time.Time
 
-func say(format string, args ...any) Text { return Text{format, args} }
+// String returns the local time.
+func (m Moment) String() string { return time.Time(m).Local().Format(time.DateTime) }
 
-// and returns two sentences.
-func (t Text) and(next Text) Text { return Text{"%s %s", []any{t, next}} }
-
-// In returns the text in the language of a function like fmt.Sprintf. clock formats its times.
-func (t Text) In(translate func(format string, args ...any) string, clock func(time.Time) string) string {
-	args := slices.Clone(t.args)
+// say is protocol.Say with each time as a Moment.
+func say(format string, args ...any) *protocol.Phrase {
 	for i, arg := range args {
-		switch arg := arg.(type) {
-		case Text:
-			args[i] = arg.In(translate, clock)
-		case time.Time:
-			args[i] = clock(arg)
+		if at, ok := arg.(time.Time); ok {
+			args[i] = Moment(at)
 		}
 	}
-	return translate(t.format, args...)
-}
-
-// String returns the text in English, with local times.
-func (t Text) String() string {
-	return t.In(fmt.Sprintf, func(at time.Time) string { return at.Local().Format(time.DateTime) })
+	return protocol.Say(format, args...)
 }

@@ -60,7 +60,7 @@ func (t *Teller) addEvents(s *Story, m *messageadmin.MessageTrace) {
 	s.Traced = true
 	s.consumed = map[string]bool{}
 	var steps []Step
-	add := func(kind Kind, e *messageadmin.ClientEvent, text Text) {
+	add := func(kind Kind, e *messageadmin.ClientEvent, text *protocol.Phrase) {
 		steps = append(steps, Step{Time: time.UnixMilli(e.Time), Kind: kind, Text: text, Client: e.Client, Event: e})
 	}
 	for _, e := range m.Sent {
@@ -102,7 +102,7 @@ func (t *Teller) addEvents(s *Story, m *messageadmin.MessageTrace) {
 	s.Steps = append(s.Steps, steps...)
 }
 
-func describeHandling(group string, h *messageadmin.Handling) (Kind, Text) {
+func describeHandling(group string, h *messageadmin.Handling) (Kind, *protocol.Phrase) {
 	attempt := h.Retries + 1
 	switch {
 	case !h.Ended:

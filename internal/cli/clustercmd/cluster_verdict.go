@@ -25,14 +25,14 @@ type clusterVerdict struct {
 
 // judgeCluster returns the verdict about the brokers of a target. failed is the error of the requests for the facts.
 func judgeCluster(facts findings.Facts, t admin.Target, failed error) clusterVerdict {
-	v := clusterVerdict{list: findings.Judge(&facts, findings.English{})}
+	v := clusterVerdict{list: findings.Judge(&facts)}
 	own := findings.Of(v.list, failingKinds...) // These concern the brokers of the target.
 	isWhole := false
 	if s := facts.State; s != nil {
 		isWhole = t.Broker == "" && cmp.Or(t.Cluster, s.Cluster) == s.Cluster
 		facts.Outage = s.Outage()
 		facts.Outage.AddRefusals(facts.Nodes)
-		v.list = findings.Judge(&facts, findings.English{})
+		v.list = findings.Judge(&facts)
 	}
 	faults := findings.Of(v.list, failingKinds...)
 	if i := slices.IndexFunc(v.list, findings.Finding.IsOutage); i >= 0 {

@@ -152,7 +152,7 @@ func (s *status) noteEmptyNamespace() {
 // printPresent prints the present findings. It returns an error if one needs a person.
 func (s *status) printPresent(facts *findings.Facts) error {
 	now, out := time.Now(), s.cmd.OutOrStdout()
-	list := findings.Within(findings.Status(facts, findings.English{}, now), s.namespace, findings.English{})
+	list := findings.Within(findings.Status(facts, now), s.namespace)
 	verdict := verdictOf(list)
 	var err error
 	switch isJSON := s.flags.Output.Value == "json"; {

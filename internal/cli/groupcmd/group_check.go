@@ -109,7 +109,7 @@ func noteIdle(
 			faulty[f.Group] = true
 		}
 	}
-	if cause := findings.RefusalOf(only, reports, findings.English{}); cause != "" {
+	if cause := findings.RefusalOf(only, reports); cause != nil {
 		a.Notice("%s", cause)
 		return
 	}
@@ -122,8 +122,8 @@ func noteIdle(
 	})
 	for _, g := range idle[:min(len(idle), maxIdleNoted)] {
 		remedy := ""
-		if cause := findings.RefusalOf(g.Name, reports, findings.English{}); cause != "" {
-			remedy = ". " + cause
+		if cause := findings.RefusalOf(g.Name, reports); cause != nil {
+			remedy = ". " + cause.String()
 		} else if members, err := groupadmin.ReadMembers(cmd.Context(), a, t, g.Name); err == nil && len(members.Clients) == 0 {
 			remedy = ". No member is connected: start the application, or delete the group if nobody needs it"
 		}
@@ -163,7 +163,7 @@ type brokerCheck struct {
 
 // judge returns the findings about the checked groups.
 func (d *groupDelays) judge(checks map[string]*protocol.GroupCheck) []findings.Finding {
-	return findings.Judge(&findings.Facts{Checks: checks, Faults: d.causes, Reports: d.reports}, findings.English{})
+	return findings.Judge(&findings.Facts{Checks: checks, Faults: d.causes, Reports: d.reports})
 }
 
 // noMembers returns an error if one group was checked, and its backlog waits for a member.

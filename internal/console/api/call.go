@@ -167,9 +167,6 @@ func (c *Call) Say(format string, args ...any) string {
 	return (&display.Printer{Lang: c.Lang, Zone: c.Zone}).T(format, args...)
 }
 
-// Node translates the name of a broker process.
-func (c *Call) Node(title string) string { return (&display.Printer{Lang: c.Lang}).Node(title) }
-
 // Since returns how long ago a time was, for a person.
 func (c *Call) Since(t time.Time) string { return (&display.Printer{Lang: c.Lang}).Span(time.Since(t)) }
 

@@ -16,6 +16,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/goddard-mq/goddard/internal/admin/safety"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Printer formats values for a person.
@@ -35,8 +36,13 @@ func (p *Printer) T(text string, args ...any) string {
 	}
 	args = slices.Clone(args)
 	for i, arg := range args {
-		if at, ok := arg.(safety.Instant); ok && p.Zone != nil {
-			args[i] = at.In(p.Zone)
+		switch arg := arg.(type) {
+		case safety.Instant:
+			if p.Zone != nil {
+				args[i] = arg.In(p.Zone)
+			}
+		case protocol.Span:
+			args[i] = p.Span(time.Duration(arg))
 		}
 	}
 	return fmt.Sprintf(text, args...)

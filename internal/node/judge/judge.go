@@ -117,7 +117,7 @@ func (j *Judge) current() state {
 
 func (j *Judge) judge(s *state, facts *findings.Facts) {
 	now := j.d.Now().UTC().Truncate(time.Second)
-	s.list = findings.Date(findings.Judge(facts, findings.English{}), s.history, true, now)
+	s.list = findings.Date(findings.Judge(facts), s.history, true, now)
 	next, changes := s.history.Observe(s.list, facts.Blind(), now)
 	s.unsaved = s.unsaved || !s.history.SameExceptCauses(next) // New causes are stored with the next change.
 	s.history = next

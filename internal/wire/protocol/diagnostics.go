@@ -16,15 +16,10 @@ const (
 
 // These are names in the extended runtime information of a broker. Each is absent if its value is 0.
 const (
-	UndecidedKey        = "undecidedTransactions" // transactions that the master has given up within RecentMinutes
-	UnaskedKey          = "unaskedTransactions"   // transactions whose check is overdue, because no producer can be asked
-	UnaskedGroupKey     = "unaskedProducerGroup"  // the producer group with most of these
-	MixedNamespacesKey  = "mixedNamespaces"       // topics that two namespaces use, as words of the form TOPIC,NAMESPACE,NAMESPACE
-	IncompleteQueuesKey = "incompleteQueues"      // queues of which the segments lack messages
-	NeededSlavesKey     = "neededSlaves"          // slaves for which a SYNC_MASTER without controllers waits
-	FailedSendKey       = "failedSendTimestamp"   // time at which the broker has noticed its last failed send, in ms
-	UnconfirmedKey      = "unconfirmedOwner"      // 1 if the broker has changed its address, and may run on a disk snapshot
-	NewMasterKey        = "newMaster"             // 1 while a master may not have found the faults of its groups yet
+	NeededSlavesKey = "neededSlaves"        // slaves for which a SYNC_MASTER without controllers waits
+	FailedSendKey   = "failedSendTimestamp" // time at which the broker has noticed its last failed send, in ms
+	UnconfirmedKey  = "unconfirmedOwner"    // 1 if the broker has changed its address, and may run on a disk snapshot
+	NewMasterKey    = "newMaster"           // 1 while a master may not have found the faults of its groups yet
 )
 
 // RecentMinutes is for how long a dead letter or an undecided transaction is reported as new.

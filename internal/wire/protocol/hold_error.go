@@ -105,7 +105,7 @@ func withName(names []string, name string) []string {
 func HoldRemedy(topics ...string) string {
 	command := "goddard offset release"
 	for _, topic := range topics {
-		command += " " + topicWord(topic)
+		command += " " + TopicWord(topic)
 	}
 	return "let the groups consume them, add disk space, or give them up with '" + command + "'"
 }
@@ -113,11 +113,11 @@ func HoldRemedy(topics ...string) string {
 // EndlessRemedy returns the ways to make room for a topic that never expires.
 func EndlessRemedy(topic string) string {
 	return fmt.Sprintf("add disk space, remove old messages with 'goddard topic purge %s --before AGE', "+
-		"or let them expire with 'goddard topic update %[1]s --retention TIME'", topicWord(topic))
+		"or let them expire with 'goddard topic update %[1]s --retention TIME'", TopicWord(topic))
 }
 
-// topicWord returns the name of a topic as a word of a command.
-func topicWord(topic string) string {
+// TopicWord returns the name of a topic as a word of a command.
+func TopicWord(topic string) string {
 	if strings.Contains(topic, "|") { // This is the only character of a name that a shell treats specially.
 		return `"` + topic + `"`
 	}

@@ -5,8 +5,7 @@ package protocol
 
 // RuntimeInfoHeader is the header of GET_BROKER_RUNTIME_INFO (28). RocketMQ has none.
 type RuntimeInfoHeader struct {
-	// Extended requests the values that only Goddard has: AppendTimesKey, TopicRatesKey, GoddardVersionKey, AccessControlKey, FormatKey, StoredFormatKey,
-	// DiskWarningKey and DiskCriticalKey.
+	// Extended requests RuntimeInfo.Faults, and the values that only Goddard has, such as GoddardVersionKey.
 	Extended bool `header:"extended"`
 	// Pending requests the values with PendingPrefix.
 	Pending bool `header:"pending,omitempty"`
@@ -54,19 +53,6 @@ const (
 // KeepsRoomKey is present in the state of a broker while retention can keep room on its disk by removing consumed messages.
 const KeepsRoomKey = "retentionKeepsRoom"
 
-// CannotFreeKey is present in the state of a broker while its disk is too full, and removing files frees no space on it.
-const CannotFreeKey = "diskKeepsDeletedFiles"
-
-// FewInodesKey names, in the state of a broker, the number of free inodes of its disk. It is absent while there are enough.
-const FewInodesKey = "fewFreeInodes"
-
-// These names are in the state of a broker while it keeps old values in force, because its settings would remove unread
-// messages.
-const (
-	KeptLimitsKey  = "keptLimits"        // has the old values, and what the new ones would cost
-	KeptCommandKey = "keptLimitsCommand" // has the arguments of the command that forces the new values
-)
-
 // KVTable is a body with a table of names and values, such as runtime info or the key-value settings of a name server.
 type KVTable struct {
 	Table map[string]string `json:"table"`
@@ -97,9 +83,9 @@ type GroupList struct {
 // master accepts them. Goddard only.
 const SendRefusalKey = "sendRefusal"
 
-// RefusedTopicsKey names, in the extended state of a master, the topics to which it refuses sends because their unread
-// messages fill the disk. Spaces separate the names. It is absent if there are none.
+// RefusedTopicsKey names, in the extended state of a master, the topics to which it refuses sends. Spaces separate the names.
+// It repeats the faults of the kind RefusedTopic, because the brokers and tools of 1.5.0 know no Fault.
 const RefusedTopicsKey = "refusedTopics"
 
-// RefusedEndlessKey names those topics of RefusedTopicsKey that are refused because their messages never expire.
-const RefusedEndlessKey = "refusedEndlessTopics"
+// RefusedTopic is the kind of a Fault about a topic to which a master refuses sends, because its disk is full.
+const RefusedTopic = "topic_refused"

@@ -170,6 +170,14 @@ func TestTopicThatNeverExpiresIsRefusedAndCostsNothing(t *testing.T) {
 			f.Errorf("the refusal is %q", refusal)
 		}
 		if f.moves {
+			var info protocol.RuntimeInfo
+			f.success(protocol.GetBrokerRuntimeInfo, ext{"extended": true}).decode(&info)
+			reported := slices.ContainsFunc(info.Faults, func(fault protocol.Fault) bool {
+				return fault.Kind == protocol.RefusedTopic && fault.Topic == ledger && strings.Contains(fault.Cause.String(), "never expire")
+			})
+			if !reported || info.Table["refusedTopics"] != ledger { // The tools of 1.5.0 read that key.
+				f.Errorf("the faults are %+v, and the refused topics %q", info.Faults, info.Table["refusedTopics"])
+			}
 			f.accepts(f.topic(), diskFull, "", nil)
 		}
 		for _, topic := range []string{archive, ledger} {

@@ -243,7 +243,7 @@ func TestCertificateThatDoesNotNameItsServer(t *testing.T) {
 		check(t, err)
 		defer func() { _ = a.Close() }()
 		for severity, conn := range map[findings.Severity]*admin.Conn{findings.Warning: a, findings.Notice: s.connectTo(servers[0])} {
-			list := findings.Judge(findings.Gather(t.Context(), conn, admin.Target{}, "", findings.Query{}), findings.English{})
+			list := findings.Judge(findings.Gather(t.Context(), conn, admin.Target{}, "", findings.Query{}))
 			says := func(f findings.Finding) bool {
 				return f.Kind == findings.BadCertificate && f.Severity == severity && strings.Contains(f.Cause, "does not name 10.7.0.4")
 			}

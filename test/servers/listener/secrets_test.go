@@ -154,7 +154,7 @@ func (s *site) browse(line, password string, headers ...string) *http.Response {
 // plainLogins returns the severity of that finding, or "".
 func (s *keyedSite) plainLogins() findings.Severity {
 	facts := findings.Gather(s.t.Context(), s.connectTo(s.Servers[0]), admin.Target{}, "", findings.Query{})
-	for _, f := range findings.Of(findings.Judge(facts, findings.English{}), findings.PlainLogins) {
+	for _, f := range findings.Of(findings.Judge(facts), findings.PlainLogins) {
 		return f.Severity
 	}
 	return ""

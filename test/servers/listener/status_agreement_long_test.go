@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin/findings"
+	"github.com/goddard-mq/goddard/internal/broker/view/faults"
 	"github.com/goddard-mq/goddard/internal/cli"
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/ops/clusterops"
@@ -67,7 +68,11 @@ func summary[T any](list []T, describe func(T) string) string {
 
 func TestEveryKindHasACause(t *testing.T) {
 	t.Parallel()
-	for _, kind := range findings.Kinds() {
+	kinds := findings.Kinds()
+	for _, kind := range faults.Kinds() {
+		kinds = append(kinds, findings.Kind(kind))
+	}
+	for _, kind := range kinds {
 		if !slices.ContainsFunc(causes, func(c cause) bool { return c.kind == kind }) {
 			t.Errorf("add a cause of %s, so that the commands, the API and the console are compared", kind)
 		}

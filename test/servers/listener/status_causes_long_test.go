@@ -92,13 +92,16 @@ var causes = []cause{
 		o.broker("brokerName=broker-b")
 		o.nameServers = both
 	}},
-	{findings.MixedNamespaces, findings.Warning, "two namespaces use an old topic", "", func(o *outage) {
-		o.single()
-		o.reportState(protocol.MixedNamespacesKey, "orders,prod,test")
+	{"mixed_namespaces", findings.Warning, "two namespaces use an old topic", "", func(o *outage) {
+		o.single("enableNamespaces=true") // The topic is not bound to a namespace.
+		o.run("config set enableNamespaces=false --force")
+		for _, name := range []string{"prod", "test"} {
+			o.connect(balancer).want(ok, request(protocol.SendMessageV2, "a=shop b=orders c=TBW102 d=1 e=0 f=0 g=1 h=0 nsd=true ns="+name, "m"))
+		}
 	}},
-	{findings.Unasked, findings.Warning, "the producer of a transaction has crashed", "", func(o *outage) {
+	{"unasked_transactions", findings.Warning, "the producer of a transaction has crashed", "", func(o *outage) {
 		o.single()
-		o.reportState(protocol.UnaskedKey, "2")
+		o.connect(balancer).want(ok, undecidedSend())
 	}},
 	{findings.ServerImpaired, findings.Warning, "a disk is slow", "", func(o *outage) {
 		o.cluster()
@@ -122,9 +125,9 @@ var causes = []cause{
 			}
 		})
 	}},
-	{findings.Incomplete, findings.Warning, "a broker reports incomplete queues", "", func(o *outage) {
+	{"incomplete_segments", findings.Warning, "a broker reports incomplete queues", "", func(o *outage) {
 		o.single()
-		o.reportState(protocol.IncompleteQueuesKey, "1")
+		o.reportOwn("incomplete_segments", findings.Warning, protocol.AboutBroker)
 	}},
 	{findings.MessagesLost, findings.Error, "a broker reports lost messages", "", func(o *outage) {
 		o.single()
@@ -141,7 +144,7 @@ var causes = []cause{
 		o.fail("produce orders m", "disk")
 		o.Servers[0].Disk.Fill(100<<30, 5)
 	}},
-	{findings.TopicRefused, findings.Error, "a broker reports a refused topic", describe, func(o *outage) {
+	{findings.TopicRefused, findings.Error, "a broker of 1.5.0 reports a refused topic", describe, func(o *outage) {
 		o.single()
 		o.reportState(protocol.RefusedTopicsKey, "orders")
 	}},
@@ -157,17 +160,24 @@ var causes = []cause{
 		o.single("mappedFileSizeCommitLog=1073741824")
 		o.Servers[0].Disk.Fill(1<<30, 20)
 	}},
-	{findings.SpaceNotFreed, findings.Error, "a broker reports that its disk keeps deleted files", "", func(o *outage) {
+	{"space_not_freed", findings.Error, "a broker reports that its disk keeps deleted files", "", func(o *outage) {
 		o.single()
-		o.reportState(protocol.CannotFreeKey, "true")
+		o.reportOwn("space_not_freed", findings.Error, protocol.AboutDisk)
 	}},
-	{findings.FewInodes, findings.Warning, "a broker reports that it has no free inodes", "", func(o *outage) {
+	{"few_inodes", findings.Warning, "a broker reports that it has no free inodes", "", func(o *outage) {
 		o.single()
-		o.reportState(protocol.FewInodesKey, "0")
+		o.reportOwn("few_inodes", findings.Warning, protocol.AboutDisk)
 	}},
-	{findings.LimitKept, findings.Warning, "a broker reports a limit that it does not apply", "", func(o *outage) {
-		o.single()
-		o.reportState(protocol.KeptLimitsKey, "fileReservedTime=72")
+	{"limit_not_applied", findings.Warning, "a server starts with a limit that is too low", "", func(o *outage) {
+		old := o.Start(withSettings("server --set brokerName=broker-a --listener "+outside+" --data "+o.t.TempDir(), nil)...)
+		o.define()
+		o.run("produce orders m")
+		old.Stop()
+		o.Servers = nil // The new process becomes the first server.
+		next := o.StartOn(old.Machine, append(old.Args, "--set", "fileReservedTime=0")...)
+		o.behind.Store(next)
+		_, err := next.Write([]byte(old.Output())) // Only the first process has printed the console's password.
+		check(o.t, err)
 	}},
 	{findings.Unconfirmed, findings.Warning, "a broker with a tiered store reports a new address", "", func(o *outage) {
 		o.single("tieredStoreURL=s3://bucket/tier")
@@ -226,7 +236,7 @@ var causes = []cause{
 	}},
 	{findings.Unprotected, findings.Warning, "only one broker reports access control", "", func(o *outage) {
 		o.fixedRoles()
-		report(o, protocol.GetBrokerRuntimeInfo, func(host string, info *protocol.KVTable) {
+		report(o, protocol.GetBrokerRuntimeInfo, func(host string, info *protocol.RuntimeInfo) {
 			if host == testsite.Host(1) {
 				info.Table[protocol.AccessControlKey] = protocol.AccessOn
 			}
@@ -259,11 +269,9 @@ var causes = []cause{
 		o.single()
 		o.reportState(protocol.FinishedFormatKey, "9")
 	}},
-	{findings.Undecided, findings.Warning, "a producer does not decide", "", func(o *outage) {
+	{"undecided_transactions", findings.Warning, "a producer does not decide", "", func(o *outage) {
 		o.single("transactionCheckMax=1", "transactionCheckInterval=5000")
-		half := request(protocol.SendMessageV2, "a=shop b=orders c=TBW102 d=1 e=0 f=4 g=1 h=0", "m")
-		half.Fields.Add("i", "TRAN_MSG\x01true\x02PGROUP\x01shop\x02UNIQ_KEY\x01A1\x02")
-		o.member("a", "orders", "*").want(ok, half)
+		o.member("a", "orders", "*").want(ok, undecidedSend())
 	}},
 	{findings.NoMembers, findings.Warning, "a backlog has no member", checkOne, func(o *outage) {
 		o.single()
@@ -512,6 +520,13 @@ func commit(offset int) *remoting.Command {
 	return request(protocol.UpdateConsumerOffset, fmt.Sprint("consumerGroup=billing topic=orders queueId=0 bname=broker-a commitOffset=", offset), "")
 }
 
+// undecidedSend returns the first step of a transaction.
+func undecidedSend() *remoting.Command {
+	req := request(protocol.SendMessageV2, "a=shop b=orders c=TBW102 d=1 e=0 f=4 g=1 h=0", "m")
+	req.Fields.Add("i", "TRAN_MSG\x01true\x02PGROUP\x01shop\x02UNIQ_KEY\x01A1\x02")
+	return req
+}
+
 func pop(orderly bool, invisible time.Duration) *remoting.Command {
 	const fields = "consumerGroup=billing topic=orders order=%t invisibleTime=%d queueId=0 maxMsgNums=1 pollTime=0 initMode=0 bname=broker-a"
 	return request(protocol.PopMessage, fmt.Sprintf(fields, orderly, invisible.Milliseconds()), "")
@@ -534,7 +549,12 @@ func report[T any](o *outage, request int32, change func(host string, body *T)) 
 }
 
 func (o *outage) reportState(key, value string) {
-	report(o, protocol.GetBrokerRuntimeInfo, func(_ string, info *protocol.KVTable) { info.Table[key] = value })
+	report(o, protocol.GetBrokerRuntimeInfo, func(_ string, info *protocol.RuntimeInfo) { info.Table[key] = value })
+}
+
+func (o *outage) reportOwn(kind string, severity findings.Severity, scope protocol.FaultScope) {
+	fault := protocol.Fault{Kind: kind, Severity: severity, Scope: scope, Cause: protocol.Say("%s is ill", protocol.TheReporter), Command: "doctor"}
+	report(o, protocol.GetBrokerRuntimeInfo, func(_ string, info *protocol.RuntimeInfo) { info.Faults = append(info.Faults, fault) })
 }
 
 func (o *outage) reportFault(kind string) {

@@ -21,12 +21,12 @@ import (
 // status returns the findings that 'goddard status' would list as needing a person.
 func (w *world) status() []findings.Finding {
 	facts := findings.Gather(w.ctx, w.admin(), everywhere, "", findings.Query{})
-	return slices.DeleteFunc(findings.Judge(facts, findings.English{}), func(f findings.Finding) bool { return !f.NeedsPerson() })
+	return slices.DeleteFunc(findings.Judge(facts), func(f findings.Finding) bool { return !f.NeedsPerson() })
 }
 
 // lastingKinds are the findings that a run can leave behind on purpose, or that report its recent past.
 var lastingKinds = []findings.Kind{
-	findings.DeadLetters, findings.Undecided, findings.DiskFull, findings.DiskTooSmall, findings.BackupLate, findings.MirrorBehind,
+	findings.DeadLetters, "undecided_transactions", findings.DiskFull, findings.DiskTooSmall, findings.BackupLate, findings.MirrorBehind,
 	findings.BackupFailed,
 }
 

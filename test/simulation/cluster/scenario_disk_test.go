@@ -268,7 +268,7 @@ func TestSnapshotOfTheMastersDisk(t *testing.T) {
 		}
 		reported := func(want int) func() error {
 			return func() error {
-				if all := w.status(); len(findings.Of(all, findings.SpaceNotFreed)) != want {
+				if all := w.status(); len(findings.Of(all, "space_not_freed")) != want {
 					return fmt.Errorf("the findings are %+v", all)
 				}
 				return nil

@@ -7,12 +7,9 @@
 package admin
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -21,17 +18,15 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/broker/deferred/delay"
-	"github.com/goddard-mq/goddard/internal/broker/deferred/transaction"
 	"github.com/goddard-mq/goddard/internal/broker/handler"
 	"github.com/goddard-mq/goddard/internal/broker/replica/replication"
 	"github.com/goddard-mq/goddard/internal/broker/replica/role"
 	"github.com/goddard-mq/goddard/internal/broker/state"
-	"github.com/goddard-mq/goddard/internal/broker/state/binding"
 	"github.com/goddard-mq/goddard/internal/broker/table/stats"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/hold"
-	"github.com/goddard-mq/goddard/internal/broker/upkeep/lossguard"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/lost"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/tier"
+	"github.com/goddard-mq/goddard/internal/broker/view/faults"
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/budget/usage"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
@@ -47,30 +42,25 @@ import (
 
 // RuntimeHandler serves GET_BROKER_RUNTIME_INFO.
 type RuntimeHandler struct {
-	Bindings *binding.Table
-	Role     *role.Role
-	Config   *config.Live[brokerconfig.Config]
-	Store    *store.Store
-	State    *state.State
-	Tier     *tier.Tier
-	Format   *dataformat.Gate
-	Stats    *stats.Set
-	Delay    *delay.Scheduler
-	Levels   func() delay.Levels
-	Pools    *handler.Pools
-	Memory   *budget.Budget
-	Started  time.Time
-	Version  string // of Goddard
-	Access   string // see protocol.AccessControlKey
+	Role    *role.Role
+	Config  *config.Live[brokerconfig.Config]
+	Store   *store.Store
+	State   *state.State
+	Tier    *tier.Tier
+	Format  *dataformat.Gate
+	Stats   *stats.Set
+	Delay   *delay.Scheduler
+	Levels  func() delay.Levels
+	Pools   *handler.Pools
+	Memory  *budget.Budget
+	Started time.Time
+	Version string // of Goddard
+	Access  string // see protocol.AccessControlKey
 
-	Holds        *hold.Service
-	Limits       *lossguard.Keeper
-	Lost         *lost.Ledger
-	Provenance   *provenance.Keeper
-	Transactions *transaction.Manager
-
-	// Incomplete returns retain.Status.IncompleteQueues.
-	Incomplete func() int64
+	Faults     *faults.Finder
+	Holds      *hold.Service
+	Lost       *lost.Ledger
+	Provenance *provenance.Keeper
 
 	failures atomic.Pointer[failures]
 }
@@ -107,20 +97,12 @@ func (h *RuntimeHandler) Serve(x *remoting.Exchange) (*remoting.Command, error) 
 	disk(t, cfg, &info)
 	h.waiting(t)
 	h.delays(t)
+	body := protocol.RuntimeInfo{Table: t}
 	if req.Extended {
 		h.appendTimes(t)
 		h.topicRates(t)
 		addTierStatus(t, h.Tier)
 		diskLevels(t, cfg)
-		if info.KeepsRoom {
-			t.text(protocol.KeepsRoomKey, "true")
-		}
-		if info.CannotFree {
-			t.text(protocol.CannotFreeKey, "true")
-		}
-		if info.FewInodes != nil {
-			t.number(protocol.FewInodesKey, info.FewInodes.FreeInodes)
-		}
 		t.text(usage.Key, usage.Encode(h.Memory))
 		usage.ReportProcess(t.number)
 		t.text(protocol.GoddardVersionKey, h.Version)
@@ -128,49 +110,30 @@ func (h *RuntimeHandler) Serve(x *remoting.Exchange) (*remoting.Command, error) 
 		t.number(protocol.FormatKey, dataformat.Current)
 		t.number(protocol.StoredFormatKey, int64(h.Format.Directory()))
 		t.number(protocol.FinishedFormatKey, int64(h.Format.Finished()))
-		if err := h.Store.SendRefusal(); err != nil && h.Role.Leads() {
-			all := func(*protocol.LogHold) bool { return true } // This request needs the right to see the whole cluster.
-			t.text(protocol.SendRefusalKey, protocol.NameHolds(refusalText(err), err, all))
-		}
-		if refused := slices.Sorted(maps.Keys(h.Holds.Refused())); len(refused) > 0 {
-			t.text(protocol.RefusedTopicsKey, strings.Join(refused, " "))
-			expires := func(topic string) bool { return !h.Holds.IsEndless(topic) }
-			t.text(protocol.RefusedEndlessKey, strings.Join(slices.DeleteFunc(refused, expires), " "))
-		}
-		if n := h.Incomplete(); n > 0 {
-			t.number(protocol.IncompleteQueuesKey, n)
-		}
-		h.addFaults(t)
-		if n := h.undecided(x.Context()); n > 0 {
-			t.number(protocol.UndecidedKey, n)
-		}
-		if n := h.Role.NeededSlaves(); n > 0 {
-			t.number(protocol.NeededSlavesKey, int64(n))
-		}
-		if h.Role.Diverged() && !h.Role.IsMaster() {
-			t.text(protocol.DivergedKey, replication.ErrOtherLog.Error())
-		}
-		if h.Holds.IsNewMaster() {
-			t.number(protocol.NewMasterKey, 1)
-		}
-		if info.Failed > 0 {
-			t.number(protocol.FailedSendKey, h.lastFailure(info.Failed).UnixMilli())
-		}
+		h.addFacts(t, &info)
+		body.Faults = h.Faults.Find(x.Context(), &info)
+		addRefusedTopics(t, body.Faults)
 	}
 	if req.Pending && h.Role.Leads() {
 		for name, n := range h.State.Pending() {
 			t.number(protocol.PendingPrefix+name, n)
 		}
 	}
-	return handler.JSON(protocol.KVTable{Table: t}), nil
+	return handler.JSON(body), nil
 }
 
-// addFaults adds the limits that are not applied, the lost messages, a doubt about the store's identity, and the transactions
-// that nobody can be asked about.
-func (h *RuntimeHandler) addFaults(t table) {
-	if kept := h.Limits.Kept(); kept != nil {
-		t.text(protocol.KeptLimitsKey, kept.Text)
-		t.text(protocol.KeptCommandKey, kept.Command)
+// addFacts adds what package findings judges together with the facts of other servers, and the errors that the tools of 1.5.0
+// read. What a broker can judge by itself belongs to package faults.
+func (h *RuntimeHandler) addFacts(t table, info *store.Info) {
+	if info.KeepsRoom {
+		t.text(protocol.KeepsRoomKey, "true")
+	}
+	if err := h.Store.SendRefusal(); err != nil && h.Role.Leads() {
+		all := func(*protocol.LogHold) bool { return true } // This request needs the right to see the whole cluster.
+		t.text(protocol.SendRefusalKey, protocol.NameHolds(refusalText(err), err, all))
+	}
+	if info.Failed > 0 {
+		t.number(protocol.FailedSendKey, h.lastFailure(info.Failed).UnixMilli())
 	}
 	if recent := h.Lost.Recent(); len(recent) > 0 {
 		t.text(protocol.LostKey, string(javajson.Marshal(recent, javajson.Standard)))
@@ -178,15 +141,27 @@ func (h *RuntimeHandler) addFaults(t table) {
 	if h.Provenance.Record().Unconfirmed {
 		t.number(protocol.UnconfirmedKey, 1)
 	}
-	if !h.Role.Leads() {
-		return
+	if n := h.Role.NeededSlaves(); n > 0 {
+		t.number(protocol.NeededSlavesKey, int64(n))
 	}
-	if mixed := h.Bindings.Mixed(); mixed != "" {
-		t.text(protocol.MixedNamespacesKey, mixed)
+	if h.Role.Diverged() && !h.Role.IsMaster() {
+		t.text(protocol.DivergedKey, replication.ErrOtherLog.Error())
 	}
-	if n, group := h.Transactions.Unasked(); n > 0 {
-		t.number(protocol.UnaskedKey, n)
-		t.text(protocol.UnaskedGroupKey, group)
+	if h.Holds.IsNewMaster() {
+		t.number(protocol.NewMasterKey, 1)
+	}
+}
+
+// addRefusedTopics adds protocol.RefusedTopicsKey.
+func addRefusedTopics(t table, found []protocol.Fault) {
+	var topics []string
+	for _, f := range found {
+		if f.Kind == protocol.RefusedTopic {
+			topics = append(topics, f.Topic)
+		}
+	}
+	if len(topics) > 0 {
+		t.text(protocol.RefusedTopicsKey, strings.Join(topics, " "))
 	}
 }
 
@@ -199,20 +174,6 @@ func (h *RuntimeHandler) lastFailure(count int64) time.Time {
 		h.failures.Store(last)
 	}
 	return last.at
-}
-
-// undecided returns the value of protocol.UndecidedKey.
-func (h *RuntimeHandler) undecided(ctx context.Context) int64 {
-	first, end := h.Store.QueueRange(protocol.TopicTransCheckMax, 0)
-	if first == end || !h.Role.IsMaster() {
-		return 0
-	}
-	since := h.Store.TimeOfDay().Add(-protocol.RecentMinutes * time.Minute)
-	recent, err := h.Tier.OffsetByTime(ctx, protocol.TopicTransCheckMax, 0, since.UnixMilli(), false)
-	if err != nil {
-		return 0
-	}
-	return end - recent
 }
 
 // refusalText returns the text of an error without its response code.

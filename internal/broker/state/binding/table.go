@@ -20,7 +20,6 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/namespace"
@@ -212,18 +211,23 @@ func (t *Table) Adopt(name string, namespaces []string) {
 	}
 }
 
-// Mixed returns the value of protocol.MixedNamespacesKey, or "" if no topic is mixed.
-func (t *Table) Mixed() string {
+// Mix is a topic whose messages two namespaces share.
+type Mix struct {
+	Topic      string
+	Namespaces [2]string
+}
+
+// Mixed returns the topics that two namespaces have recently used, while the broker ignores namespaces.
+func (t *Table) Mixed() (list []Mix) {
 	if t.d.Mode() != namespace.Off {
-		return ""
+		return nil
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	var words []string
 	for _, name := range slices.Sorted(maps.Keys(t.users)) {
-		if names := recent(t.users[name]); len(names) > 1 && len(words) < maxReported {
-			words = append(words, name+","+strings.Join(names, ","))
+		if names := recent(t.users[name]); len(names) > 1 && len(list) < maxReported {
+			list = append(list, Mix{name, [2]string(names)})
 		}
 	}
-	return strings.Join(words, " ")
+	return list
 }

@@ -48,7 +48,7 @@ func TestBindings(t *testing.T) {
 		m.serves("*", "new", false)
 		m.serves("prod", "new", true)
 		m.Want("for other brokers", m.Of("new"), "[prod]")
-		m.Want("mixed", m.Mixed(), "")
+		m.Want("mixed", m.Mixed(), "[]")
 	})
 	run(t, "the send that creates a topic binds it", func(m *master) {
 		m.serves("prod", "new", true)
@@ -65,17 +65,17 @@ func TestBindings(t *testing.T) {
 	run(t, "an old topic is reported while it is shared", func(m *master) {
 		m.PutTopic("new", 1, 1)
 		m.serves("test", "old", true)
-		m.Want("with one namespace", m.Mixed(), "")
+		m.Want("with one namespace", m.Mixed(), "[]")
 		m.serves("prod", "old", true)
 		m.serves("prod", "old", true)
-		m.Want("with two", m.Mixed(), "old,prod,test")
+		m.Want("with two", m.Mixed(), "[{old [prod test]}]")
 		m.Want("for other brokers", m.Of("old"), "[*]")
 		m.mode = namespace.On
-		m.Want("with namespaces", m.Mixed(), "")
+		m.Want("with namespaces", m.Mixed(), "[]")
 		m.mode = namespace.Off
 		time.Sleep(usedFor)
 		m.serves("prod", "old", true)
-		m.Want("after one has left", m.Mixed(), "")
+		m.Want("after one has left", m.Mixed(), "[]")
 	})
 	run(t, "a further broker group follows the others", func(m *master) {
 		m.PutTopic("bound", 1, 1)
@@ -85,7 +85,7 @@ func TestBindings(t *testing.T) {
 		m.serves("test", "bound", false)
 		m.serves("test", "shared", true)
 		m.serves("prod", "shared", true)
-		m.Want("mixed", m.Mixed(), "shared,prod,test")
+		m.Want("mixed", m.Mixed(), "[{shared [prod test]}]")
 	})
 	run(t, "all namespaces share the trace topic", func(m *master) {
 		m.serves("prod", protocol.TopicTrace, true)

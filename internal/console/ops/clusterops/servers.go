@@ -96,7 +96,7 @@ func ListServers(_ context.Context, c *api.Call, in *ServersQuery) (*ServersPage
 		}
 		for _, i := range s.Impairments() {
 			if i.Server == server.Addr {
-				row.Impaired = &impairment{i.Cause, i.Value, i.Probation, clusteradmin.DescribeImpairment(&i, c.Say)}
+				row.Impaired = &impairment{i.Cause, i.Value, i.Probation, clusteradmin.DescribeImpairment(&i).In(c.Say)}
 			}
 		}
 		p.Servers = append(p.Servers, row)
@@ -128,5 +128,5 @@ func outage(c *api.Call) *api.Problem {
 		return nil
 	}
 	facts := &findings.Facts{Outage: c.Snap.Outage}
-	return new(problemOf(c, findings.Judge(facts, c)[0]))
+	return new(problemOf(c, findings.Translate(findings.Judge(facts), c.Say)[0]))
 }

@@ -48,7 +48,8 @@ func Status(ctx context.Context, c *api.Call, in *statusQuery) (*StatusPage, err
 	c.Snap.AddMeasured(facts, c.Admin.Silent)
 	facts.FaultText = faultText(c)
 	hidden := func(f findings.Finding) bool { return f.Scope == findings.OfGroup && !c.MaySee(f.Subject) }
-	p.Findings = slices.DeleteFunc(findings.Within(findings.Status(facts, c, c.Now()), c.Namespace, c), hidden)
+	own := findings.Within(findings.Status(facts, c.Now()), c.Namespace)
+	p.Findings = findings.Translate(slices.DeleteFunc(own, hidden), c.Say)
 	p.NeedsPerson = slices.ContainsFunc(p.Findings, findings.Finding.NeedsPerson)
 	p.History, p.Current = findings.HistoryIn(facts.Reports)
 	p.History = slices.DeleteFunc(p.History.From(p.From, c.Namespace), func(e findings.Episode) bool { return hidden(e.Finding) })
@@ -68,7 +69,7 @@ func Problems(c *api.Call) []api.Problem {
 	facts.Fault, facts.FaultText = c.Fault, faultText(c)
 	problems, ofGroups := []api.Problem{}, 0
 	var stopped []string
-	for _, f := range findings.Judge(facts, c) {
+	for _, f := range findings.Translate(findings.Judge(facts), c.Say) {
 		if f.Kind == findings.GroupStopped {
 			stopped = append(stopped, f.Subject)
 			continue

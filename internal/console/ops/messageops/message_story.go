@@ -58,8 +58,16 @@ func traceTopic(c *api.Call, m *messageadmin.Stored) string {
 }
 
 // translate returns a text in the language and the time zone of the user.
-func translate(c *api.Call, text messagestory.Text) string {
-	return text.In(c.Say, (&display.Printer{Lang: c.Lang, Zone: c.Zone, Now: time.Now()}).Clock)
+func translate(c *api.Call, text *protocol.Phrase) string {
+	printer := &display.Printer{Lang: c.Lang, Zone: c.Zone, Now: time.Now()}
+	return text.In(func(format string, args ...any) string {
+		for i, arg := range args {
+			if at, ok := arg.(messagestory.Moment); ok {
+				args[i] = printer.Clock(time.Time(at))
+			}
+		}
+		return printer.T(format, args...)
+	})
 }
 
 // setStory sets what has happened to the message, and the state of each group.
