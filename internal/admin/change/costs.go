@@ -6,6 +6,7 @@ package change
 import (
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/safety"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // addCosts adds what the brokers say about a lower limit, and the warnings that the tool has found by itself.
@@ -19,5 +20,5 @@ func (p *Plan) addCosts(costs *safety.Costs, known safety.Warnings) {
 	p.Warnings = append(p.Warnings, costs.With(known)...)
 	p.needs |= costs.Needs
 	p.source("beyond the limit", total)
-	p.ifGrowing = safety.Say("more messages pass the new limit all the time, and they are lost too")
+	p.ifGrowing = protocol.Say("more messages pass the new limit all the time, and they are lost too")
 }

@@ -86,7 +86,7 @@ func (c *Define) Describe(ctx context.Context, p *Plan) error {
 		p.Warnings = p.Warnings.Without(safety.Retention)
 	}
 	for _, o := range c.Objections {
-		p.Warn(Objected, o.Text)
+		p.Warn(Objected, o.Phrase)
 	}
 	return nil
 }

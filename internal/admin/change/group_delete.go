@@ -50,15 +50,15 @@ func (c *DeleteGroup) Describe(ctx context.Context, p *Plan) error {
 		return err
 	}
 	if members, _ := groupadmin.ReadMembers(ctx, p.Admin, p.Target, c.Group); members != nil && len(members.Clients) > 0 {
-		p.Warn(safety.InUse, safety.Say("members of group %s that are still connected: %d", c.Group, len(members.Clients)))
+		p.Warn(safety.InUse, protocol.Say("members of group %s that are still connected: %d", c.Group, len(members.Clients)))
 	}
 	if letters, _ := groupadmin.ReadDeadLetters(ctx, p.Admin, p.Target, c.Group); letters != nil {
-		p.Keep(Item{Kind: DeadLetters, Count: letters.Count(), Text: safety.Say("dead letters that stay: %d", letters.Count())})
+		p.Keep(Item{Kind: DeadLetters, Count: letters.Count(), Text: protocol.Say("dead letters that stay: %d", letters.Count())})
 	}
 	progress, err := groupadmin.Backlog(ctx, p.Admin, p.Target, c.Group, 1)
 	if base := configs.LaneOf(); base != "" { // Brokers refuse the deletion if the base cannot take the messages.
 		if progress != nil && totalLag(progress) > 0 {
-			p.Warn(safety.InUse, safety.Say("the unfinished messages of lane %s go to its base group %s", c.Group, base))
+			p.Warn(safety.InUse, protocol.Say("the unfinished messages of lane %s go to its base group %s", c.Group, base))
 		}
 		return nil
 	}
@@ -119,7 +119,7 @@ func (c *DeleteGroup) describeProgress(p *Plan, progress *protocol.ConsumeStats,
 			p.Lose(item)
 			continue
 		}
-		item.Text = safety.Say("a new group of this name continues with %s of topic %s", safety.UnreadMessages(item.Count), topic)
+		item.Text = protocol.Say("a new group of this name continues with %s of topic %s", safety.UnreadMessages(item.Count), topic)
 		p.Keep(item)
 	}
 	if losesOffsets {

@@ -5,6 +5,7 @@ package change
 
 import (
 	"github.com/goddard-mq/goddard/internal/admin/safety"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Kind is what an Item counts.
@@ -39,24 +40,24 @@ type Item struct {
 	IgnoresFilter bool
 	// Grows is true if traffic still raises the count. An answer to the plan accepts that.
 	Grows bool
-	Text  safety.Text
+	Text  *protocol.Phrase
 }
 
 // Sentence returns the text of an item, with remarks if the count ignores a filter, or grows.
-func (i *Item) Sentence() safety.Text {
+func (i *Item) Sentence() *protocol.Phrase {
 	text := i.Text
 	if i.IgnoresFilter {
-		text = safety.Say("%s (counted without the group's filter)", text)
+		text = protocol.Say("%s (counted without the group's filter)", text)
 	}
 	if i.Grows {
-		text = safety.Say("%s (still growing)", text)
+		text = protocol.Say("%s (still growing)", text)
 	}
 	return text
 }
 
 // Unnamed returns an item that stands for groups or topics whose names are not shown.
 func Unnamed(kind Kind, count int64) Item {
-	return Item{Kind: kind, Count: count, Text: safety.Say("messages of other groups or topics: %d", count)}
+	return Item{Kind: kind, Count: count, Text: protocol.Say("messages of other groups or topics: %d", count)}
 }
 
 // maxNamed is the number of groups or topics that a plan names for one kind of loss. It limits the size of a token.
@@ -89,23 +90,23 @@ func unreadOf(group string, count int64) Item {
 
 // unreadIn returns the item for the unread messages that a group loses in one topic.
 func unreadIn(group, topic string, count int64) Item {
-	text := safety.Say("group %s loses %s of topic %s", group, safety.UnreadMessages(count), topic)
+	text := protocol.Say("group %s loses %s of topic %s", group, safety.UnreadMessages(count), topic)
 	return Item{Kind: Unread, Count: count, Group: group, Topic: topic, Text: text}
 }
 
 func lostRetries(group string, count int64) Item {
-	text := safety.Say("retries that group %s loses: %d", group, count)
+	text := protocol.Say("retries that group %s loses: %d", group, count)
 	return Item{Kind: Retries, Count: count, Group: group, Text: text}
 }
 
 func keptRetries(group string, count int64) Item {
-	text := safety.Say("retries of group %s that stay: %d", group, count)
+	text := protocol.Say("retries of group %s that stay: %d", group, count)
 	return Item{Kind: Retries, Count: count, Group: group, Text: text}
 }
 
 // LostTimed returns the item for timed messages that are never delivered.
 func LostTimed(count int64) Item {
-	return Item{Kind: Timed, Count: count, Text: safety.Say("timed messages that will never be delivered: %d", count)}
+	return Item{Kind: Timed, Count: count, Text: protocol.Say("timed messages that will never be delivered: %d", count)}
 }
 
 // LostTransactions returns the item for undecided transactions whose messages are never delivered.

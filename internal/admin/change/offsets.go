@@ -122,7 +122,7 @@ func (c *Move) describeCounts(ctx context.Context, p *Plan) {
 		}
 	}
 	p.source("consumed", repeats) // The new offsets are fixed, so only the progress of the group changes this number.
-	p.ifGrowing = safety.Say("the group is still consuming, and what it consumes until the change is made comes again too")
+	p.ifGrowing = protocol.Say("the group is still consuming, and what it consumes until the change is made comes again too")
 	if c.Source != "" && len(c.Topics) == 0 {
 		p.BindTopics(ctx, admin.SortedKeys(again)...)
 	}
@@ -134,16 +134,16 @@ func (c *Move) describeCounts(ctx context.Context, p *Plan) {
 	}
 	for _, topic := range admin.SortedKeys(again) {
 		item := Item{Kind: Unread, Count: skipped[topic], Group: c.Group, Topic: topic, IgnoresFilter: filtered[topic]}
-		item.Text = safety.Say("group %s skips %s of topic %s", c.Group, safety.UnreadMessages(item.Count), topic)
+		item.Text = protocol.Say("group %s skips %s of topic %s", c.Group, safety.UnreadMessages(item.Count), topic)
 		p.Lose(item)
 
 		item.Kind = Again
 		item.Count = again[topic]
-		item.Text = safety.Say("messages of topic %s that group %s consumes again: %d", topic, c.Group, item.Count)
+		item.Text = protocol.Say("messages of topic %s that group %s consumes again: %d", topic, c.Group, item.Count)
 		p.Cause(item)
 	}
 	p.Lose(lostRetries(c.Group, retries))
-	p.Cause(Item{Kind: DeadLetters, Count: letters, Text: safety.Say("messages that become dead letters: %d", letters)})
+	p.Cause(Item{Kind: DeadLetters, Count: letters, Text: protocol.Say("messages that become dead letters: %d", letters)})
 }
 
 // describeRetries adds the failed messages that still come again after a move to the end.
@@ -155,6 +155,6 @@ func (c *Move) describeRetries(ctx context.Context, p *Plan) {
 	}
 	p.Keep(keptRetries(c.Group, total))
 	if mayWait {
-		p.Warn(safety.Retries, safety.Say("messages that a pull consumer has failed still come again as retries, each after its delay"))
+		p.Warn(safety.Retries, protocol.Say("messages that a pull consumer has failed still come again as retries, each after its delay"))
 	}
 }

@@ -46,7 +46,7 @@ type Plan struct {
 	answer    Answer
 	marks     marks
 	growth    int64            // of the sources since the answered plan, see source
-	ifGrowing safety.Text      // is the warning of a plan with Sending
+	ifGrowing *protocol.Phrase // is the warning of a plan with Sending
 	needs     protocol.Consent // is what the brokers have asked for
 	rebound   bool             // is true if the answered plan had other content or objects
 	confirmed bool
@@ -98,7 +98,7 @@ func Make(ctx context.Context, a *admin.Conn, t admin.Target, c Change, answer A
 
 func newPlan(a *admin.Conn, t admin.Target, c Change, answer Answer) *Plan {
 	p := &Plan{Admin: a, Target: t, change: c, answer: answer, marks: marks{}}
-	p.ifGrowing = safety.Say("producers are still sending, and what arrives until the change is made is lost too")
+	p.ifGrowing = protocol.Say("producers are still sending, and what arrives until the change is made is lost too")
 	return p
 }
 
@@ -169,8 +169,8 @@ func with(items []Item, item Item) []Item {
 }
 
 // Warn adds a warning.
-func (p *Plan) Warn(kind safety.Kind, text safety.Text) {
-	p.Warnings = append(p.Warnings, safety.Warning{Kind: kind, Text: text})
+func (p *Plan) Warn(kind safety.Kind, text *protocol.Phrase) {
+	p.Warnings = append(p.Warnings, safety.Warning{Kind: kind, Phrase: text})
 }
 
 // doubt adds a warning if err has kept the plan from counting something.
@@ -258,7 +258,7 @@ func (p *Plan) Remarks() safety.Warnings {
 // Costs returns the losses in the form of warnings, followed by Remarks.
 func (p *Plan) Costs() (all safety.Warnings) {
 	for i := range p.Lost {
-		all = append(all, safety.Warning{Kind: safety.Unread, Text: p.Lost[i].Sentence()})
+		all = append(all, safety.Warning{Kind: safety.Unread, Phrase: p.Lost[i].Sentence()})
 	}
 	return append(all, p.Remarks()...)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Expand adds queues to a topic, see clusteradmin.PlanExpand.
@@ -66,7 +67,7 @@ func (c *Shrink) BoundTopics() []string { return []string{c.Topic} }
 func (c *Shrink) Describe(ctx context.Context, p *Plan) (err error) {
 	c.Steps, p.Warnings, err = clusteradmin.PlanShrink(ctx, p.Admin, p.Target, c.Topic, c.Queues)
 	if p.Warnings.First(safety.History) != nil {
-		p.Warn(safety.Queues, safety.Say("that includes what producers send to these queues until they know of the change"))
+		p.Warn(safety.Queues, protocol.Say("that includes what producers send to these queues until they know of the change"))
 	}
 	p.bindQueues(c.Steps)
 	return err

@@ -12,6 +12,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/diagnosis"
 	"github.com/goddard-mq/goddard/internal/admin/safety"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 const (
@@ -62,9 +63,9 @@ func (c *RetireKeys) describeUse(p *Plan, r *diagnosis.KeyReport) {
 	for _, w := range r.Servers {
 		switch running := r.Now.Sub(w.Since); {
 		case w.Error != "":
-			p.Warn(safety.Unchecked, safety.Say("the clients of %s are not known (%s)", w.Addr, w.Error))
+			p.Warn(safety.Unchecked, protocol.Say("the clients of %s are not known (%s)", w.Addr, w.Error))
 		case w.Since.After(from) && running < jobTime:
-			p.Warn(safety.Unchecked, safety.Say("%s started %s ago, and does not know its earlier clients", w.Addr, ago(running)))
+			p.Warn(safety.Unchecked, protocol.Say("%s started %s ago, and does not know its earlier clients", w.Addr, ago(running)))
 		}
 	}
 }
@@ -86,23 +87,23 @@ func (c *RetireKeys) stillUsing(r *diagnosis.KeyReport, index int) (hosts []auth
 func refusedHosts(hosts []auth.KeyClient, now time.Time) Item {
 	slices.SortStableFunc(hosts, func(a, b auth.KeyClient) int { return b.Last.Compare(a.Last) })
 	seen := map[string]bool{}
-	var names safety.Text
+	var names *protocol.Phrase
 	for _, h := range hosts {
 		if seen[h.Host()] {
 			continue
 		}
 		seen[h.Host()] = true
-		name := safety.Say("%s (%s ago)", h.Host(), ago(now.Sub(h.Last)))
+		name := protocol.Say("%s (%s ago)", h.Host(), ago(now.Sub(h.Last)))
 		switch n := len(seen); {
 		case n == 1:
 			names = name
 		case n <= maxHosts:
-			names = safety.Say("%s, %s", names, name)
+			names = protocol.Say("%s, %s", names, name)
 		case n == maxHosts+1:
-			names = safety.Say("%s, %s", names, "…")
+			names = protocol.Say("%s, %s", names, "…")
 		}
 	}
-	text := safety.Say("clients that still use an old key would be refused, at %s", names)
+	text := protocol.Say("clients that still use an old key would be refused, at %s", names)
 	return Item{Kind: Clients, Count: int64(len(seen)), Text: text}
 }
 

@@ -92,7 +92,7 @@ func (p *Plan) countWaiting(ctx context.Context, masters []admin.Broker, topic s
 	waiting, err := waitingFor(ctx, p.Admin, masters, topic)
 	p.doubt(err)
 	if waiting.Unknown > 0 {
-		p.Warn(safety.Unchecked, safety.Say("the brokers cannot tell how many of their %d delayed messages wait for topic %s",
+		p.Warn(safety.Unchecked, protocol.Say("the brokers cannot tell how many of their %d delayed messages wait for topic %s",
 			waiting.Unknown, topic))
 	}
 	return waiting
@@ -115,7 +115,7 @@ func (p *Plan) loseKept(ctx context.Context, topic string, removed []topicadmin.
 		}
 	}
 	// Only reading the topic would tell which offsets still have a value.
-	p.Lose(Item{Kind: Values, Count: values, Text: safety.Say("values that the compacted topic %s loses: at most %d", topic, values)})
+	p.Lose(Item{Kind: Values, Count: values, Text: protocol.Say("values that the compacted topic %s loses: at most %d", topic, values)})
 	history, err := topicadmin.CountHistory(ctx, p.Admin, others, configs)
 	p.doubt(err)
 	p.Lose(Item{Kind: History, Count: history, Text: safety.LostHistory(topic, history)})

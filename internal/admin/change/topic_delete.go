@@ -63,7 +63,8 @@ func (c *DeleteTopic) Describe(ctx context.Context, p *Plan) error {
 
 	waiting := p.countWaiting(ctx, masters, c.Topic)
 	p.Lose(LostTimed(waiting.Timed))
-	p.Lose(Item{Kind: Delayed, Count: waiting.Delayed, Text: safety.Say("delayed messages that will never be delivered: %d", waiting.Delayed)})
+	p.Lose(Item{Kind: Delayed, Count: waiting.Delayed, Text: protocol.Say("delayed messages that will never be delivered: %d",
+		waiting.Delayed)})
 	p.Lose(LostTransactions(waiting.Transactions))
 	p.source("timed", waiting.Timed)
 	p.source("delayed", waiting.Delayed)
@@ -82,7 +83,7 @@ func (c *DeleteTopic) describeStored(ctx context.Context, p *Plan, byBroker [][]
 			arrived += s.End
 		}
 	}
-	p.Cause(Item{Kind: Stored, Count: stored, Text: safety.Say("stored messages that are deleted: %d", stored)})
+	p.Cause(Item{Kind: Stored, Count: stored, Text: protocol.Say("stored messages that are deleted: %d", stored)})
 
 	readers, err := readersOf(ctx, p, c.Topic)
 	if stored > 0 { // A user without rights to the groups can still delete an empty topic.
@@ -106,9 +107,9 @@ func (c *DeleteTopic) describeStored(ctx context.Context, p *Plan, byBroker [][]
 	case protocol.IsDeadLetterTopic(c.Topic):
 		resends, _ := messageadmin.ReadResends(ctx, p.Admin, spans) // After an error, more of them count as lost.
 		open := stored - resends.Count(spans)
-		p.Lose(Item{Kind: DeadLetters, Count: open, Text: safety.Say("dead letters that were never resent, and are lost: %d", open)})
+		p.Lose(Item{Kind: DeadLetters, Count: open, Text: protocol.Say("dead letters that were never resent, and are lost: %d", open)})
 	default:
-		text := safety.Say("topic %s has no consumer group, and loses %s", c.Topic, safety.UnreadMessages(stored))
+		text := protocol.Say("topic %s has no consumer group, and loses %s", c.Topic, safety.UnreadMessages(stored))
 		p.Lose(Item{Kind: Unread, Count: stored, Text: text})
 	}
 }

@@ -62,8 +62,8 @@ func (c *Purge) Describe(ctx context.Context, p *Plan) (err error) {
 		return err
 	}
 	removed, kept := c.Parts.Count()
-	p.Cause(Item{Kind: Stored, Count: removed, Text: safety.Say("stored messages that are deleted: %d", removed)})
-	p.Keep(Item{Kind: Stored, Count: kept, Text: safety.Say("stored messages that stay: %d", kept)})
+	p.Cause(Item{Kind: Stored, Count: removed, Text: protocol.Say("stored messages that are deleted: %d", removed)})
+	p.Keep(Item{Kind: Stored, Count: kept, Text: protocol.Say("stored messages that stay: %d", kept)})
 	if removed > 0 {
 		p.Asks = c.Asks
 		if err := c.describeUnread(ctx, p, removed); err != nil {
@@ -77,9 +77,9 @@ func (c *Purge) Describe(ctx context.Context, p *Plan) (err error) {
 	}
 	waiting, _ := waitingFor(ctx, p.Admin, masters, c.Topic) // The purge does not depend on these numbers.
 	timed, delayed, undecided := waiting.Timed, waiting.Delayed, waiting.Transactions
-	p.Keep(Item{Kind: Timed, Count: timed, Text: safety.Say("timed messages that stay, and arrive later: %d", timed)})
-	p.Keep(Item{Kind: Delayed, Count: delayed, Text: safety.Say("delayed messages that stay, and arrive later: %d", delayed)})
-	p.Keep(Item{Kind: Transactions, Count: undecided, Text: safety.Say("undecided transactions that stay: %d", undecided)})
+	p.Keep(Item{Kind: Timed, Count: timed, Text: protocol.Say("timed messages that stay, and arrive later: %d", timed)})
+	p.Keep(Item{Kind: Delayed, Count: delayed, Text: protocol.Say("delayed messages that stay, and arrive later: %d", delayed)})
+	p.Keep(Item{Kind: Transactions, Count: undecided, Text: protocol.Say("undecided transactions that stay: %d", undecided)})
 	return nil
 }
 
@@ -126,7 +126,7 @@ func (c *Purge) describeUnread(ctx context.Context, p *Plan, removed int64) erro
 	}
 	p.doubt(err)
 	if err == nil && len(readers) == 0 {
-		text := safety.Say("topic %s has no consumer group, and loses %s", c.Topic, safety.UnreadMessages(removed))
+		text := protocol.Say("topic %s has no consumer group, and loses %s", c.Topic, safety.UnreadMessages(removed))
 		p.Lose(Item{Kind: Unread, Count: removed, Text: text})
 	}
 	for i := range readers {

@@ -13,16 +13,17 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-var reasons = map[protocol.Obstacle]safety.Text{
-	protocol.ObstacleBroadcast: safety.Say("it broadcasts, and the brokers keep no history of its members"),
-	protocol.ObstacleLite:      safety.Say("it reads lite topics, which have neither retries nor a history"),
-	protocol.ObstacleOrderly:   safety.Say("it consumes in order, and copies would break the order"),
-	protocol.ObstacleNoRetries: safety.Say("it reads no retry topic, like Kafka's clients and lite pull consumers"),
-	protocol.ObstacleNoMembers: safety.Say("no member is connected, and only members tell the brokers its filter, and whether it reads a retry topic. Start the corrected release first, unless it uses Kafka's clients or lite pull consumers"),
+var reasons = map[protocol.Obstacle]*protocol.Phrase{
+	protocol.ObstacleBroadcast: protocol.Say("it broadcasts, and the brokers keep no history of its members"),
+	protocol.ObstacleLite:      protocol.Say("it reads lite topics, which have neither retries nor a history"),
+	protocol.ObstacleOrderly:   protocol.Say("it consumes in order, and copies would break the order"),
+	protocol.ObstacleNoRetries: protocol.Say("it reads no retry topic, like Kafka's clients and lite pull consumers"),
+	protocol.ObstacleNoMembers: protocol.Say(
+		"no member is connected, and only members tell the brokers its filter, and whether it reads a retry topic. Start the corrected release first, unless it uses Kafka's clients or lite pull consumers"),
 }
 
-func (r *Replay) cannot(because protocol.Obstacle) safety.Text {
-	return safety.Say("group %s cannot be replayed, because %s", r.Group, reasons[because])
+func (r *Replay) cannot(because protocol.Obstacle) *protocol.Phrase {
+	return protocol.Say("group %s cannot be replayed, because %s", r.Group, reasons[because])
 }
 
 // refusal returns why the group cannot get the consumed messages of some queues, or nil.
@@ -45,12 +46,12 @@ func (r *Replay) refusal(queues []queue) error {
 	switch resets := strings.Join(r.resets(queues), " && "); {
 	case resets == "":
 	case deleted > 0:
-		text = safety.Say("%s. Up to %d of its messages have been deleted. A reset repeats the others, but also all later messages: %s",
+		text = protocol.Say("%s. Up to %d of its messages have been deleted. A reset repeats the others, but also all later messages: %s",
 			text, deleted, resets)
 	default:
-		text = safety.Say("%s. A reset goes back far enough, but also repeats all later messages: %s", text, resets)
+		text = protocol.Say("%s. A reset goes back far enough, but also repeats all later messages: %s", text, resets)
 	}
-	return safety.Refusal{Text: text}
+	return safety.Refusal{Phrase: text}
 }
 
 // resets returns the commands that make the group consume all consumed messages of some queues again.

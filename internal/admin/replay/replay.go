@@ -58,7 +58,7 @@ func (r *Replay) request() *protocol.HistoryHeader {
 // Describe implements change.Change. It returns a safety.Refusal if the group cannot get copies, or lacks the history.
 func (r *Replay) Describe(ctx context.Context, p *change.Plan) error {
 	if r.From.After(r.Until) {
-		return safety.Refusal{Text: safety.Say("the time of the replay ends at %s, before it begins", timeText(r.Until.UnixMilli()))}
+		return safety.Refusal{Phrase: protocol.Say("the time of the replay ends at %s, before it begins", timeText(r.Until.UnixMilli()))}
 	}
 	queues, err := r.history(ctx, p.Admin, p.Target)
 	if err != nil {
@@ -68,7 +68,7 @@ func (r *Replay) Describe(ctx context.Context, p *change.Plan) error {
 		return refusal
 	}
 	if !r.Next.isIn(queues) {
-		return safety.Refusal{Text: safety.Say("cannot continue at %s, because group %s has not read that queue", r.Next, r.Group)}
+		return safety.Refusal{Phrase: protocol.Say("cannot continue at %s, because group %s has not read that queue", r.Next, r.Group)}
 	}
 	r.Spans = nil
 	r.Filtered = false
@@ -104,20 +104,20 @@ func (r *Replay) checkCovered(queues []queue, t admin.Target) error {
 	}
 	switch until := r.Until.UnixMilli(); {
 	case len(begins) == 0 && r.Topic != "" && t.IsWhole(): // A single broker group may have only retries of the topic.
-		return safety.Refusal{Text: safety.Say("group %s has not read topic %s, as far as its history shows", r.Group, r.Topic)}
+		return safety.Refusal{Phrase: protocol.Say("group %s has not read topic %s, as far as its history shows", r.Group, r.Topic)}
 	case r.Total > 0:
 	case len(begins) == 0:
-		return safety.Refusal{Text: safety.Say("the history of group %s has no message that it has read", r.Group)}
+		return safety.Refusal{Phrase: protocol.Say("the history of group %s has no message that it has read", r.Group)}
 	case until < slices.Min(begins):
-		return safety.Refusal{Text: safety.Say("the time from %s until %s is before the history of group %s, which begins at %s",
+		return safety.Refusal{Phrase: protocol.Say("the time from %s until %s is before the history of group %s, which begins at %s",
 			timeText(r.From.UnixMilli()), timeText(until), r.Group, timeText(slices.Min(begins)))}
 	}
 	return nil
 }
 
 // Nothing returns the sentence for a replay without messages. It shows how the times were understood.
-func (r *Replay) Nothing() safety.Text {
-	return safety.Say("there is nothing to replay from %s until %s", timeText(r.From.UnixMilli()), timeText(r.Until.UnixMilli()))
+func (r *Replay) Nothing() *protocol.Phrase {
+	return protocol.Say("there is nothing to replay from %s until %s", timeText(r.From.UnixMilli()), timeText(r.Until.UnixMilli()))
 }
 
 func (r *Replay) history(ctx context.Context, a *admin.Conn, t admin.Target) (queues []queue, err error) {
@@ -139,7 +139,7 @@ func (r *Replay) history(ctx context.Context, a *admin.Conn, t admin.Target) (qu
 	}
 	for i, history := range histories {
 		if history.Obstacle != "" {
-			return nil, safety.Refusal{Text: r.cannot(history.Obstacle)}
+			return nil, safety.Refusal{Phrase: r.cannot(history.Obstacle)}
 		}
 		for _, q := range history.Queues {
 			queues = append(queues, queue{q, masters[i]})
@@ -166,12 +166,12 @@ func (r *Replay) describeCounts(p *change.Plan) {
 	for _, topic := range admin.SortedKeys(counts) {
 		item.Topic = topic
 		item.Count = counts[topic]
-		item.Text = safety.Say("messages of topic %s that group %s consumes again: %d", topic, r.Group, item.Count)
+		item.Text = protocol.Say("messages of topic %s that group %s consumes again: %d", topic, r.Group, item.Count)
 		p.Cause(item)
 	}
 	item.Topic = ""
 	item.Count = retries
-	item.Text = safety.Say("retries and earlier copies that group %s consumes again: %d", r.Group, retries)
+	item.Text = protocol.Say("retries and earlier copies that group %s consumes again: %d", r.Group, retries)
 	p.Cause(item)
 }
 
@@ -195,28 +195,28 @@ func (r *Replay) describeGaps(p *change.Plan, queues []queue) {
 		}
 	}
 	if absent := p.Admin.Absent(p.Target); len(absent) > 0 {
-		p.Warn(safety.Unchecked, safety.Say("the messages at %s are missing, because none of their brokers runs", admin.FirstOf(absent)))
+		p.Warn(safety.Unchecked, protocol.Say("the messages at %s are missing, because none of their brokers runs", admin.FirstOf(absent)))
 	}
 	if since > from {
-		p.Warn(safety.Unchecked, safety.Say("the history of group %s is complete only from %s on, so earlier messages may be missing",
+		p.Warn(safety.Unchecked, protocol.Say("the history of group %s is complete only from %s on, so earlier messages may be missing",
 			r.Group, timeText(since)))
 	}
 	if deleted > 0 {
-		p.Warn(safety.Unchecked, safety.Say("consumed messages that are missing, because they have been deleted: up to %d", deleted))
+		p.Warn(safety.Unchecked, protocol.Say("consumed messages that are missing, because they have been deleted: up to %d", deleted))
 	}
 	for _, topic := range admin.SortedKeys(leftOut) {
 		if leftOut[topic] == protocol.ObstacleForeign {
-			p.Warn(safety.Unchecked, safety.Say("topic %s is left out, because it holds failed messages of a group", topic))
+			p.Warn(safety.Unchecked, protocol.Say("topic %s is left out, because it holds failed messages of a group", topic))
 		} else {
-			p.Warn(safety.Unchecked, safety.Say("topic %s is left out, because no member subscribes to it now", topic))
+			p.Warn(safety.Unchecked, protocol.Say("topic %s is left out, because no member subscribes to it now", topic))
 		}
 	}
 	if max(from-begin, end-until) > protocol.UsualExcess.Milliseconds() {
-		p.Warn(Accuracy, safety.Say("the history is coarse at that time, so the replay includes messages consumed from %s until %s",
+		p.Warn(Accuracy, protocol.Say("the history is coarse at that time, so the replay includes messages consumed from %s until %s",
 			timeText(begin), timeText(end)))
 	}
 	if early := r.countEarly(queues); early > 0 {
-		p.Warn(Accuracy, safety.Say(
+		p.Warn(Accuracy, protocol.Say(
 			"a message was still open at %s, so the replay includes later ones that may have been finished long before: up to %d",
 			timeText(from), early))
 	}

@@ -19,9 +19,10 @@ func compacted(topic string, before, after Configs) (warnings Warnings) {
 		switch {
 		case !protocol.IsCompacted(old.Attributes):
 		case after[broker].ReadQueueNums < old.ReadQueueNums:
-			return Warnings{{LastValues, Say("topic %s is compacted, and nobody could read the values in the removed queues", topic)}}
+			return Warnings{{LastValues, protocol.Say("topic %s is compacted, and nobody could read the values in the removed queues",
+				topic)}}
 		case len(was) > 0 && len(will) > 0 && !maps.Equal(was, will):
-			warnings = Warnings{{Order, Say(
+			warnings = Warnings{{Order, protocol.Say(
 				"topic %s is compacted, and a key that goes to another queue keeps its old value in the present one",
 				topic)}}
 		}

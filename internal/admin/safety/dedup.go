@@ -20,14 +20,16 @@ func duplicates(topic string, before, after Configs) Warnings {
 		return nil
 	}
 	window := protocol.DedupOf(after[groups[i]].Attributes)
-	text := Say("topic %s is on %d broker groups, and each has its own deduplication window", topic, len(groups)).
-		and(Say(". A message is stored twice if it is repeated at another group, as Java's remoting producers do. gRPC clients and Goddard's Go client keep to one group"))
+	text := protocol.Say("topic %s is on %d broker groups, and each has its own deduplication window", topic, len(groups))
+	text = protocol.Join("", text, protocol.Say(
+		". A message is stored twice if it is repeated at another group, as Java's remoting producers do. gRPC clients and Goddard's Go client keep to one group"))
 	if !maps.EqualFunc(before, after, sameHomes) {
-		text = text.and(Say(", but earlier messages can be at another one: for %s after this change, their duplicates can pass too",
+		text = protocol.Join("", text, protocol.Say(
+			", but earlier messages can be at another one: for %s after this change, their duplicates can pass too",
 			protocol.DedupWindowText(window.Window)))
 	}
 	if other := slices.DeleteFunc(groups, func(name string) bool { return protocol.DedupOf(after[name].Attributes) == window }); len(other) > 0 {
-		text = text.and(Say(". The window is missing or different at %s", strings.Join(other, ", ")))
+		text = protocol.Join("", text, protocol.Say(". The window is missing or different at %s", strings.Join(other, ", ")))
 	}
 	return Warnings{{Duplicates, text}}
 }

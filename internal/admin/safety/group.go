@@ -50,11 +50,11 @@ func groupReplaced(existing groupadmin.GroupConfigs, cfg *protocol.SubscriptionG
 		}
 	}
 	if losesOrder {
-		text := Say("group %s is no longer orderly, so its POP and gRPC consumers get messages out of order", cfg.GroupName)
+		text := protocol.Say("group %s is no longer orderly, so its POP and gRPC consumers get messages out of order", cfg.GroupName)
 		warnings = append(warnings, Warning{Order, text})
 	}
 	if len(reset) > 0 {
-		text := Say("these settings of group %s were not given, and return to their defaults: %s", cfg.GroupName,
+		text := protocol.Say("these settings of group %s were not given, and return to their defaults: %s", cfg.GroupName,
 			strings.Join(admin.SortedKeys(reset), ", "))
 		warnings = append(warnings, Warning{Defaults, text})
 	}

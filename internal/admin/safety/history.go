@@ -24,8 +24,8 @@ import (
 const History Kind = "history"
 
 // LostHistory returns the sentence about messages within attr.History that a change removes.
-func LostHistory(topic string, count int64) Text {
-	return Say("messages that topic %s loses before its own retention time ends: %d", topic, count)
+func LostHistory(topic string, count int64) *protocol.Phrase {
+	return protocol.Say("messages that topic %s loses before its own retention time ends: %d", topic, count)
 }
 
 // isTiered reports whether new messages of a topic go to the tiered store.
@@ -62,7 +62,8 @@ func (c *Checker) history(ctx context.Context, topic string, before, changed Con
 	if len(spans) == 0 && err == nil {
 		return nil
 	}
-	inTier := Say("topic %s has tiered history that has not expired, and becomes unreadable in the queues that are removed: save it first with 'goddard topic export'", topic)
+	inTier := protocol.Say(
+		"topic %s has tiered history that has not expired, and becomes unreadable in the queues that are removed: save it first with 'goddard topic export'", topic)
 	switch {
 	case tiered:
 		return Warnings{{History, inTier}}

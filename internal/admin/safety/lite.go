@@ -3,7 +3,11 @@
 
 package safety
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
 
 // lite returns a warning if a topic becomes a parent of lite topics, and brokers would refuse their messages.
 func (c *Checker) lite(before, changed Configs) Warnings {
@@ -18,7 +22,7 @@ func (c *Checker) lite(before, changed Configs) Warnings {
 			}
 		}
 		if len(without) > 0 {
-			return Warnings{{NoLite, Say(
+			return Warnings{{NoLite, protocol.Say(
 				"messages for the lite topics of %s are refused at %s: restart with enableLmq=true and enableMultiDispatch=true",
 				cfg.TopicName, strings.Join(without, ", "))}}
 		}

@@ -135,13 +135,14 @@ func (c *Costs) With(known Warnings) Warnings {
 	for _, l := range c.Lowered {
 		switch {
 		case l.Limit == protocol.LimitTransactions:
-			all = append(all, Warning{Transactions, Say("all regular checks of an undecided transaction together take only %s", l.To)})
+			all = append(all, Warning{Transactions, protocol.Say("all regular checks of an undecided transaction together take only %s",
+				l.To)})
 		case l.Limit == protocol.LimitLite:
-			all = append(all, Warning{LiteExpiry, Say(
+			all = append(all, Warning{LiteExpiry, protocol.Say(
 				"topic %s: a lite topic is deleted after %s without a new message, whether or not it was consumed",
 				l.Topic, l.To)})
 		case l.Limit == protocol.LimitTime && all.First(Retention) == nil:
-			all = append(all, Warning{Retention, Say("brokers delete even unread messages that are older than %s", l.To)})
+			all = append(all, Warning{Retention, protocol.Say("brokers delete even unread messages that are older than %s", l.To)})
 		}
 	}
 	return slices.Concat(all, c.backlogs(), c.differentFilters())
@@ -163,29 +164,29 @@ func (c *Costs) losses() (all Warnings) {
 		all = append(all, Warning{kind, GroupLoses(group, c.Unread[group])})
 	}
 	if others > 0 {
-		all = append(all, Warning{kind, Say("further groups that lose unread messages: %d", others)})
+		all = append(all, Warning{kind, protocol.Say("further groups that lose unread messages: %d", others)})
 	}
 	if c.Transactions > 0 {
 		all = append(all, Warning{kind, GivenUp(c.Transactions)})
 	}
 	if tooLow := c.TooLow(); len(tooLow) > 0 && !c.Loses() {
-		all = append(all, Warning{kind, Say("a limit of %s is below the safe minimum of %s, and will remove unread messages",
+		all = append(all, Warning{kind, protocol.Say("a limit of %s is below the safe minimum of %s, and will remove unread messages",
 			tooLow[0].To, tooLow[0].Floor)})
 	}
 	if c.Needs != 0 && len(c.silent) > 0 {
-		all = append(all, Warning{Unchecked, Say("the losses at %s cannot be counted now", admin.FirstOf(c.silent))})
+		all = append(all, Warning{Unchecked, protocol.Say("the losses at %s cannot be counted now", admin.FirstOf(c.silent))})
 	}
 	return all
 }
 
 // GroupLoses returns the sentence about unread messages that a change takes from a group.
-func GroupLoses(group string, unread int64) Text {
-	return Say("group %s loses %s", group, UnreadMessages(unread))
+func GroupLoses(group string, unread int64) *protocol.Phrase {
+	return protocol.Say("group %s loses %s", group, UnreadMessages(unread))
 }
 
 // GivenUp returns the sentence about undecided transactions that a change ends.
-func GivenUp(transactions int64) Text {
-	return Say("undecided transactions that are given up: %d", transactions)
+func GivenUp(transactions int64) *protocol.Phrase {
+	return protocol.Say("undecided transactions that are given up: %d", transactions)
 }
 
 // Refusal returns an error if a broker would refuse the change unless it is forced. A tool that stops here keeps the other

@@ -58,11 +58,13 @@ func LoweredSetting(key string, running []map[string]string, values map[string]s
 		case !lowers(key, old[key], values[key]):
 		case key == refusalLevel:
 			if level := usedRefusalLevel(values[key]); level < usedRefusalLevel(old[key]) {
-				return &Warning{Sends, Say("with %s=%s instead of %s, brokers refuse all sends while their disk is more than %d %% full",
+				return &Warning{Sends, protocol.Say(
+					"with %s=%s instead of %s, brokers refuse all sends while their disk is more than %d %% full",
 					key, values[key], old[key], level)}
 			}
 		case key == "diskSpaceCleanForciblyRatio" && holdsUnread(old, values):
-			mild = &Warning{Retention, Say("with %s=%s instead of %s, brokers soon delete older messages, except unexpired ones that a group holds",
+			mild = &Warning{Retention, protocol.Say(
+				"with %s=%s instead of %s, brokers soon delete older messages, except unexpired ones that a group holds",
 				key, values[key], old[key])}
 		default:
 			return StorageLimit(key, old[key], values[key])
@@ -92,10 +94,12 @@ func StorageLimit(key, old, value string) *Warning {
 		return nil
 	}
 	if key != "fileReservedTime" { // Only a chosen time is a promise to delete. Otherwise, held messages stay while they fit.
-		return &Warning{Retention, Say("with %s=%s instead of %s, brokers soon delete older messages, and may delete unread ones too",
+		return &Warning{Retention, protocol.Say(
+			"with %s=%s instead of %s, brokers soon delete older messages, and may delete unread ones too",
 			key, value, old)}
 	}
-	return &Warning{Retention, Say("with %s=%s instead of %s, brokers soon delete older messages, whether or not they were consumed",
+	return &Warning{Retention, protocol.Say(
+		"with %s=%s instead of %s, brokers soon delete older messages, whether or not they were consumed",
 		key, value, old)}
 }
 
@@ -122,9 +126,9 @@ func (c *Checker) retention(before, changed Configs) Warnings {
 		for _, s := range c.settings() {
 			general := s.Values["fileReservedTime"]
 			if next := retentionHours(cfg, cmp.Or(c.Settings["fileReservedTime"], general)); s.Values["brokerName"] == broker && next < retentionHours(old, general) {
-				return Warnings{{Retention, Say(
+				return Warnings{{Retention, protocol.Say(
 					"topic %s: with these attributes, brokers soon delete its messages that are older than %s, whether or not they were consumed",
-					cfg.TopicName, counted(next, Say("1 hour"), Say("%d hours", next)))}}
+					cfg.TopicName, counted(next, protocol.Say("1 hour"), protocol.Say("%d hours", next)))}}
 			}
 		}
 	}
@@ -159,7 +163,7 @@ func (c *Checker) tier(before, changed Configs) Warnings {
 			}
 		}
 		if len(without) > 0 {
-			return Warnings{{NoTier, Say(
+			return Warnings{{NoTier, protocol.Say(
 				"tieredStoreURL is not set at %s: until it is, no log file with messages of topic %s is removed there",
 				strings.Join(without, ", "), cfg.TopicName)}}
 		}

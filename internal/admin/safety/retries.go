@@ -45,7 +45,8 @@ func SettingRetryLimits(groups ...*protocol.SubscriptionGroupConfig) Warnings {
 	if !slices.ContainsFunc(groups, isSet) {
 		return nil
 	}
-	text := Say("a group's limit of retries does not apply to the classic push consumers of Java and rocketmq-client-go: their own maxReconsumeTimes decides")
+	text := protocol.Say(
+		"a group's limit of retries does not apply to the classic push consumers of Java and rocketmq-client-go: their own maxReconsumeTimes decides")
 	return Warnings{{Retries, text}}
 }
 
@@ -61,7 +62,7 @@ func IgnoredRetryLimit(cfg *protocol.SubscriptionGroupConfig, members *groupadmi
 	if len(ids) == 0 {
 		return nil
 	}
-	text := Say("the limit of retries of group %s does not apply to %s: a classic push consumer's own maxReconsumeTimes decides",
+	text := protocol.Say("the limit of retries of group %s does not apply to %s: a classic push consumer's own maxReconsumeTimes decides",
 		cfg.GroupName, admin.FirstOf(ids))
 	return Warnings{{Retries, text}}
 }

@@ -109,15 +109,16 @@ func (r *SettingsReview) keys() []string {
 func (r *SettingsReview) Refusal() error {
 	for _, key := range admin.SortedKeys(r.query.Set) {
 		if strings.ContainsAny(r.query.Set[key], "\r\n") {
-			return Refusal{Say("setting %s: a value cannot have several lines", key)}
+			return Refusal{protocol.Say("setting %s: a value cannot have several lines", key)}
 		}
 		if len(r.brokers) > 1 && slices.Contains(ownAddressKeys, key) && !endsMapping(key, r.query.Set[key]) {
-			return Refusal{Say("%s is the address of one broker, but the change reaches %d: name one by its HOST:PORT", key, len(r.brokers))}
+			return Refusal{protocol.Say("%s is the address of one broker, but the change reaches %d: name one by its HOST:PORT",
+				key, len(r.brokers))}
 		}
 		accepts := func(b reviewed) bool { s, known := b.Settings[key]; return known && s.Invalid == "" }
 		for _, b := range r.brokers {
 			if reason := b.Settings[key].Invalid; reason != "" && !slices.ContainsFunc(r.brokers, accepts) {
-				return Refusal{Say("%s", reason)}
+				return Refusal{protocol.Say("%s", reason)}
 			}
 		}
 	}
@@ -174,7 +175,7 @@ func (r *SettingsReview) Warnings() Warnings {
 }
 
 func (r *SettingsReview) effects(key string) (all Warnings) {
-	add := func(kind Kind, applies func(protocol.SettingPreview) bool, say func(at string, s protocol.SettingPreview) Text) {
+	add := func(kind Kind, applies func(protocol.SettingPreview) bool, say func(at string, s protocol.SettingPreview) *protocol.Phrase) {
 		found := r.where(key, func(b *reviewed, s protocol.SettingPreview) bool { return !b.noPreview && applies(s) })
 		if len(found) > 0 {
 			all = append(all, Warning{kind, say(titles(found), found[0].Settings[key])})
@@ -186,32 +187,34 @@ func (r *SettingsReview) effects(key string) (all Warnings) {
 		return known || !b.answered
 	}
 	if len(r.brokers) > 0 && !slices.ContainsFunc(r.brokers, mayHave) {
-		return Warnings{{Setting, Say("brokers have no setting %s", key)}}
+		return Warnings{{Setting, protocol.Say("brokers have no setting %s", key)}}
 	}
 	add(Setting, func(s protocol.SettingPreview) bool { return isSet && s.Unused != "" },
-		func(at string, s protocol.SettingPreview) Text { return Say("at %s, %s %s", at, key, s.Unused) })
-	undone := func(at string, s protocol.SettingPreview) Text {
-		return Say("at %s, a flag or variable of the server sets %s=%s again at the next start", at, key, *s.Pinned)
+		func(at string, s protocol.SettingPreview) *protocol.Phrase {
+			return protocol.Say("at %s, %s %s", at, key, s.Unused)
+		})
+	undone := func(at string, s protocol.SettingPreview) *protocol.Phrase {
+		return protocol.Say("at %s, a flag or variable of the server sets %s=%s again at the next start", at, key, *s.Pinned)
 	}
 	add(Refused, func(s protocol.SettingPreview) bool { return s.Pinned != nil && s.Needs != 0 }, undone)
 	add(Setting, func(s protocol.SettingPreview) bool { return s.Pinned != nil && *s.Pinned != s.New && s.Needs == 0 }, undone)
 	add(Setting, func(s protocol.SettingPreview) bool { return !isSet && s.Shared && s.New == s.Old },
-		func(at string, s protocol.SettingPreview) Text {
-			return Say("at %s, %s stays %s, because that value is set for other brokers too: unset it for all", at, key, s.New)
+		func(at string, s protocol.SettingPreview) *protocol.Phrase {
+			return protocol.Say("at %s, %s stays %s, because that value is set for other brokers too: unset it for all", at, key, s.New)
 		})
 	add(Setting, func(s protocol.SettingPreview) bool {
 		return isSet && key == "fileReservedTime" && s.New == s.Old && !s.Requested
 	},
-		func(string, protocol.SettingPreview) Text {
-			return Say("%s keeps its value, but then counts as chosen, so unread messages expire after this time too", key)
+		func(string, protocol.SettingPreview) *protocol.Phrase {
+			return protocol.Say("%s keeps its value, but then counts as chosen, so unread messages expire after this time too", key)
 		})
 	add(Effect, func(s protocol.SettingPreview) bool { return !isSet && s.New != s.Old },
-		func(at string, s protocol.SettingPreview) Text {
-			return Say("at %s, %s returns to '%s'", at, key, s.New)
+		func(at string, s protocol.SettingPreview) *protocol.Phrase {
+			return protocol.Say("at %s, %s returns to '%s'", at, key, s.New)
 		})
 	add(Effect, func(s protocol.SettingPreview) bool { return s.Restart },
-		func(at string, _ protocol.SettingPreview) Text {
-			return Say("%s takes effect after a restart of %s", key, at)
+		func(at string, _ protocol.SettingPreview) *protocol.Phrase {
+			return protocol.Say("%s takes effect after a restart of %s", key, at)
 		})
 	return all
 }

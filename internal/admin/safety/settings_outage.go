@@ -55,13 +55,14 @@ func (r *SettingsReview) Outages() (all Warnings) {
 			all = append(all, r.address(key)...)
 		case isOutageKey(key):
 			if found := r.changedMasters(key, func(b *reviewed, s protocol.SettingPreview) bool { return r.stopsSends(b, key, s) }); len(found) > 0 {
-				all = append(all, Warning{Outage, Say("with %s=%s, sends fail at %s", key, found[0].Settings[key].New, titles(found))})
+				all = append(all, Warning{Outage, protocol.Say("with %s=%s, sends fail at %s",
+					key, found[0].Settings[key].New, titles(found))})
 			}
 		}
 	}
 	if slices.ContainsFunc(r.query.Unset, isOutageKey) {
 		if i := slices.IndexFunc(r.brokers, func(b reviewed) bool { return b.noPreview }); i >= 0 {
-			all = append(all, Warning{Unchecked, Say("%s cannot tell to which values the settings return", r.brokers[i].Title())})
+			all = append(all, Warning{Unchecked, protocol.Say("%s cannot tell to which values the settings return", r.brokers[i].Title())})
 		}
 	}
 	return all
@@ -116,12 +117,14 @@ func (r *SettingsReview) permissions() (all Warnings) {
 		})
 	}
 	if closed := losing(protocol.CanWrite); len(closed) > 0 && r.staysOpenWithout(closed) {
-		all = append(all, Warning{Sends, Say("producers no longer send to %s, so topics without another broker group accept no messages", titles(closed))})
+		all = append(all, Warning{Sends, protocol.Say(
+			"producers no longer send to %s, so topics without another broker group accept no messages", titles(closed))})
 	} else if len(closed) > 0 {
-		all = append(all, Warning{Outage, Say("the cluster then accepts no messages, because all its broker groups are closed for sends")})
+		all = append(all, Warning{Outage, protocol.Say(
+			"the cluster then accepts no messages, because all its broker groups are closed for sends")})
 	}
 	if closed := losing(protocol.CanRead); len(closed) > 0 {
-		all = append(all, Warning{Outage, Say("consumers get no more messages from %s", titles(closed))})
+		all = append(all, Warning{Outage, protocol.Say("consumers get no more messages from %s", titles(closed))})
 	}
 	return all
 }
@@ -146,9 +149,11 @@ func (r *SettingsReview) address(key string) Warnings {
 	at, value := titles(found), found[0].Settings[key].New
 	switch {
 	case endsMapping(key, value):
-		return Warnings{{Setting, Say("without %s, clients get the own address of %s", key, at)}}
+		return Warnings{{Setting, protocol.Say("without %s, clients get the own address of %s", key, at)}}
 	case slices.Contains(ownAddressKeys, key):
-		return Warnings{{Outage, Say("with %s=%s, %s announces another address. If that is wrong, even this tool may no longer reach it", key, value, at)}}
+		return Warnings{{Outage, protocol.Say(
+			"with %s=%s, %s announces another address. If that is wrong, even this tool may no longer reach it", key, value, at)}}
 	}
-	return Warnings{{Outage, Say("with %s=%s, %s turns to other servers. If they are wrong, it leaves the cluster", key, value, at)}}
+	return Warnings{{Outage, protocol.Say("with %s=%s, %s turns to other servers. If they are wrong, it leaves the cluster",
+		key, value, at)}}
 }

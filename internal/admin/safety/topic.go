@@ -142,7 +142,7 @@ func unreadable(changed Configs) Warnings {
 	for _, broker := range admin.SortedKeys(changed) {
 		cfg := changed[broker]
 		if read, write := cfg.ReadQueueNums, cfg.WriteQueueNums; protocol.CanWrite(cfg.Perm) && read < write {
-			return Warnings{{Unreadable, Say("nobody could read the messages in %d of %d queues", write-read, write)}}
+			return Warnings{{Unreadable, protocol.Say("nobody could read the messages in %d of %d queues", write-read, write)}}
 		}
 	}
 	return nil
@@ -153,20 +153,20 @@ func Readable(cfg *protocol.TopicConfig) Warnings {
 	if cfg.WriteQueueNums <= cfg.ReadQueueNums && cfg.ReadQueueNums != 0 {
 		return nil
 	}
-	return Warnings{{Unreadable, Say("topic %s: nobody could read its messages with %d queues for reading and %d for writing",
+	return Warnings{{Unreadable, protocol.Say("topic %s: nobody could read its messages with %d queues for reading and %d for writing",
 		cfg.TopicName, cfg.ReadQueueNums, cfg.WriteQueueNums)}}
 }
 
 func (c *Checker) removedQueues(ctx context.Context, topic string, before, changed Configs) Warnings {
 	messages, queues, err := unreadInRemoved(ctx, c.a, c.target, topic, before, changed)
 	if err != nil {
-		return Warnings{{Unread, Say("cannot check the removed queues for unread messages (%s)", err)}}
+		return Warnings{{Unread, protocol.Say("cannot check the removed queues for unread messages (%s)", err)}}
 	}
 	if messages == 0 {
 		return nil
 	}
-	return Warnings{{Unread, Say("%s in %s of topic %s would be lost",
-		UnreadMessages(messages), counted(queues, Say("1 queue"), Say("%d queues", queues)), topic)}}
+	return Warnings{{Unread, protocol.Say("%s in %s of topic %s would be lost",
+		UnreadMessages(messages), counted(queues, protocol.Say("1 queue"), protocol.Say("%d queues", queues)), topic)}}
 }
 
 // RemovedQueues says what becomes of the messages in the queues that an update removes. The update must be
@@ -180,25 +180,25 @@ func RemovedQueues(ctx context.Context, a *admin.Conn, t admin.Target, topic str
 	case forced:
 		return append(all, *history)
 	}
-	return append(all, Warning{Queues, Say("topic %s: the removed queues stay readable until their messages have expired", topic)})
+	return append(all, Warning{Queues, protocol.Say("topic %s: the removed queues stay readable until their messages have expired", topic)})
 }
 
 func unreadAfterRemoval(ctx context.Context, a *admin.Conn, t admin.Target, topic string, before, changed Configs, forced bool) Warnings {
 	messages, _, err := unreadInRemoved(ctx, a, t, topic, before, changed)
 	switch {
 	case err != nil:
-		return Warnings{{Queues, Say("cannot check the removed queues for unread messages (%s)", err)}}
+		return Warnings{{Queues, protocol.Say("cannot check the removed queues for unread messages (%s)", err)}}
 	case messages == 0:
 		return nil
 	case !forced:
-		return Warnings{{Queues, Say("topic %s: the removed queues have %s, and stay readable until they are consumed",
+		return Warnings{{Queues, protocol.Say("topic %s: the removed queues have %s, and stay readable until they are consumed",
 			topic, UnreadMessages(messages))}}
 	}
 	var readable int32
 	for _, old := range before {
 		readable = max(readable, old.ReadQueueNums)
 	}
-	return Warnings{{Queues, Say("topic %s: the change hides %s. To undo that, run 'goddard topic update %s --read-queues %d'",
+	return Warnings{{Queues, protocol.Say("topic %s: the change hides %s. To undo that, run 'goddard topic update %s --read-queues %d'",
 		topic, UnreadMessages(messages), topic, readable)}}
 }
 
@@ -247,22 +247,24 @@ func (c *Checker) reordered(ctx context.Context, before, after Configs) Warnings
 			continue
 		}
 		if verdict := c.judgeOrder(ctx, before, after); verdict.Refusal != nil {
-			return Warnings{{Reordered, Say("the change could put messages out of order: %s", verdict.Refusal)}}
+			return Warnings{{Reordered, protocol.Say("the change could put messages out of order: %s", verdict.Refusal)}}
 		} else if len(verdict.Grows) > 0 {
-			return Warnings{{Growth, Say(
+			return Warnings{{Growth, protocol.Say(
 				"topic %s keeps its order for orderly groups: the new queues take messages after producers have learned of them",
 				cfg.TopicName)}}
 		}
-		var text Text
+		var text *protocol.Phrase
 		switch why {
 		case attr.KeysOrdered:
-			text = Say("topic %s is ordered, and with other queues for writing, its keys go to other queues", cfg.TopicName)
+			text = protocol.Say("topic %s is ordered, and with other queues for writing, its keys go to other queues", cfg.TopicName)
 		case attr.KeysReadInOrder:
-			text = Say("topic %s is read by an orderly group, and with other queues for writing, its keys go to other queues", cfg.TopicName)
+			text = protocol.Say("topic %s is read by an orderly group, and with other queues for writing, its keys go to other queues",
+				cfg.TopicName)
 		default: // The function compacted names the effect.
 			return failed
 		}
-		return Warnings{{Order, text.and(Say(". New messages can overtake those with the same key that are not consumed yet"))}}
+		return Warnings{{Order, protocol.Join("", text, protocol.Say(
+			". New messages can overtake those with the same key that are not consumed yet"))}}
 	}
 	return failed
 }
@@ -315,5 +317,6 @@ func closedKeys(topic string, before, after Configs) Warnings {
 	if !open || len(closed) == 0 {
 		return nil
 	}
-	return Warnings{{Sends, Say("topic %s keeps its queues at %s in the route, so sends for their keys fail", topic, admin.FirstOf(closed))}}
+	return Warnings{{Sends, protocol.Say("topic %s keeps its queues at %s in the route, so sends for their keys fail",
+		topic, admin.FirstOf(closed))}}
 }

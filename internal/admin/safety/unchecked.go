@@ -33,7 +33,7 @@ func unchecked(err error) Warnings {
 
 // CannotCheck returns the warning about a request for facts that has failed.
 func CannotCheck(err error) Warning {
-	return Warning{Unchecked, Say("the consequences of the change cannot be checked (%s)", err)}
+	return Warning{Unchecked, protocol.Say("the consequences of the change cannot be checked (%s)", err)}
 }
 
 // IsFailure reports whether another attempt could get the facts. That is not so if the user lacks the right to read

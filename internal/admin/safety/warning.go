@@ -4,7 +4,6 @@
 package safety
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/admin"
@@ -33,35 +32,7 @@ const (
 	Defaults     Kind = "defaults"     // settings that were not given return to their defaults
 )
 
-// Text is a sentence that the console can translate. An argument may be a Text or a *protocol.Phrase, too.
-type Text struct {
-	format string
-	args   []any
-}
-
-// Say returns a text with a format like that of fmt.Sprintf. The console needs a translation of each format.
-func Say(format string, args ...any) Text { return Text{format, args} }
-
-// In returns the text in the language of a function like fmt.Sprintf.
-func (t Text) In(translate func(format string, args ...any) string) string {
-	args := slices.Clone(t.args)
-	for i, arg := range args {
-		switch part := arg.(type) {
-		case Text:
-			args[i] = part.In(translate)
-		case *protocol.Phrase:
-			args[i] = part.In(translate)
-		}
-	}
-	return translate(t.format, args...)
-}
-
-// String returns the text in English.
-func (t Text) String() string { return t.In(fmt.Sprintf) }
-
-func (t Text) and(more Text) Text { return Text{"%s%s", []any{t, more}} }
-
-func counted(n int64, one, many Text) Text {
+func counted(n int64, one, many *protocol.Phrase) *protocol.Phrase {
 	if n == 1 {
 		return one
 	}
@@ -69,12 +40,12 @@ func counted(n int64, one, many Text) Text {
 }
 
 // UnreadMessages returns a number with its noun.
-func UnreadMessages(n int64) Text {
-	return counted(n, Say("1 unread message"), Say("%d unread messages", n))
+func UnreadMessages(n int64) *protocol.Phrase {
+	return counted(n, protocol.Say("1 unread message"), protocol.Say("%d unread messages", n))
 }
 
 // Refusal is an error whose text the console can translate. It wraps admin.ErrInvalid.
-type Refusal struct{ Text }
+type Refusal struct{ *protocol.Phrase }
 
 func (r Refusal) Error() string { return r.String() }
 
@@ -83,7 +54,7 @@ func (r Refusal) Unwrap() error { return admin.ErrInvalid }
 // Warning is a consequence of a change that the user should know.
 type Warning struct {
 	Kind Kind
-	Text
+	*protocol.Phrase
 }
 
 // Warnings are those of one change, the losses first.

@@ -164,10 +164,10 @@ func (f *applyFlags) define(cmd *cobra.Command, a *admin.Conn, old *clusteradmin
 func objectionsIn(file *definitions.Plan) (all []change.Objection) {
 	seen := map[string]bool{} // A change repeats if its object differs between broker groups.
 	for _, c := range file.Changes {
-		text := safety.Say("%s %s %s", c.Kind, c.Name, c.Objection)
+		text := protocol.Say("%s %s %s", c.Kind, c.Name, c.Objection)
 		if c.Objection != "" && !seen[text.String()] {
 			seen[text.String()] = true
-			all = append(all, change.Objection{What: c.Kind, Name: c.Name, Warning: safety.Warning{Kind: change.Objected, Text: text}})
+			all = append(all, change.Objection{What: c.Kind, Name: c.Name, Warning: safety.Warning{Kind: change.Objected, Phrase: text}})
 		}
 	}
 	return all

@@ -16,6 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/cli/render"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // errDeclined is returned if the user did not answer yes.
@@ -126,12 +127,12 @@ func needsYes(cmd *cobra.Command, err error) error {
 
 // printPlan prints one line for each consequence of a plan, the losses first.
 func printPlan(w io.Writer, plan *change.Plan) error {
-	var texts []safety.Text
+	var texts []*protocol.Phrase
 	for _, item := range slices.Concat(plan.Lost, plan.Effects, plan.Stays) {
 		texts = append(texts, item.Sentence())
 	}
 	for _, warning := range plan.Remarks() {
-		texts = append(texts, warning.Text)
+		texts = append(texts, warning.Phrase)
 	}
 	for _, text := range texts {
 		if _, err := render.Fprintf(w, "  %s\n", text.String()); err != nil {

@@ -11,10 +11,10 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/admin/change"
-	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/console/account"
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/apierror"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 type userList struct {
@@ -102,7 +102,7 @@ type userRemoval struct {
 // a token must cover the keys.
 func (in *userRemoval) approve(ctx context.Context, c *api.Call, u *auth.User) error {
 	keys := int64(len(accessUserOf(u).Keys))
-	text := safety.Say("secret keys that stop working, together with the user's rights: %d", keys)
+	text := protocol.Say("secret keys that stop working, together with the user's rights: %d", keys)
 	deletion := &change.Known{Name: "delete user " + in.Name, Loss: change.Item{Kind: change.Keys, Count: keys, Text: text}}
 	_, err := c.Approve(ctx, deletion, api.Confirming{DryRun: in.DryRun, Confirm: cmp.Or(in.Confirm, "yes")})
 	return err

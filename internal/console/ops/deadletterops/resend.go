@@ -15,7 +15,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
-	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/apierror"
@@ -107,11 +106,11 @@ func (r *resending) Describe(ctx context.Context, p *change.Plan) (err error) {
 	r.selected = r.inState(matching)
 	r.total = countOf(r.selected)
 	resent := c.Jobs.CountResent(group, matching)
-	p.Cause(change.Item{Kind: change.Resend, Count: r.total, Text: safety.Say("dead letters to resend: %d", r.total)})
+	p.Cause(change.Item{Kind: change.Resend, Count: r.total, Text: protocol.Say("dead letters to resend: %d", r.total)})
 	if r.state.State == "open" {
-		p.Keep(change.Item{Kind: change.Resent, Count: resent, Text: safety.Say("left out, because they were resent before: %d", resent)})
+		p.Keep(change.Item{Kind: change.Resent, Count: resent, Text: protocol.Say("left out, because they were resent before: %d", resent)})
 	} else {
-		p.Cause(change.Item{Kind: change.Again, Count: resent, Text: safety.Say("resent before, and so delivered once more: %d", resent)})
+		p.Cause(change.Item{Kind: change.Again, Count: resent, Text: protocol.Say("resent before, and so delivered once more: %d", resent)})
 	}
 	return nil
 }

@@ -61,7 +61,7 @@ func ReplayGroup(ctx context.Context, c *api.Call, in *replayInput) (*api.Done, 
 		return nil, err
 	}
 	if r.Total == 0 {
-		return nil, safety.Refusal{Text: r.Nothing()}
+		return nil, safety.Refusal{Phrase: r.Nothing()}
 	}
 	if !c.Jobs.Reserve(in.Group) {
 		return nil, apierror.Refused(http.StatusConflict, "group %s has a running job: wait until it ends, or stop it", in.Group)
