@@ -65,8 +65,9 @@ const (
 	indexBatch          = 256 << 10              // bytes of log that are added at a time
 	indexSyncBytes      = 512 << 20              // bytes of log after which the index is made durable
 	indexSyncInterval   = 30 * time.Second
+	indexQuietInterval  = 5 * time.Minute        // replaces indexSyncInterval for less than indexEntrySyncBytes of log
 	indexEntrySyncBytes = 16 << 20               // bytes of log after which new entries are synced
-	indexSyncPoll       = 250 * time.Millisecond // how often the three limits above are checked
+	indexSyncPoll       = 250 * time.Millisecond // how often the limits above are checked
 	maxCatchUpBytes     = 64 << 20               // bytes of log that catchUp indexes for a query
 )
 
@@ -301,7 +302,11 @@ func (i *indexer) unsynced() (changed, due bool) {
 	i.durableMu.Lock()
 	defer i.durableMu.Unlock()
 	behind := i.pos.Load() - i.durablePos
-	return changed || behind != 0, behind >= indexSyncBytes || time.Since(i.durableSet) >= indexSyncInterval
+	interval := indexSyncInterval
+	if behind < indexEntrySyncBytes { // A few thousand keys touch all 20 MB of the slots, and a start adds them again quickly.
+		interval = indexQuietInterval
+	}
+	return changed || behind != 0, behind >= indexSyncBytes || time.Since(i.durableSet) >= interval
 }
 
 // syncIfDue writes a checkpoint if one is due. It returns the time until the next call, or 0 if the index is durable.

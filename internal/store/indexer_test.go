@@ -75,6 +75,10 @@ func TestIndexIsSynced(t *testing.T) {
 		for range 3 {
 			put(t, s, msg("T", 0, "body", message.PropKeys, "k"))
 			time.Sleep(indexSyncInterval + time.Second) // on the clock of synctest
+			if _, pos := s.index.durable(); pos == s.LogEnd() {
+				t.Fatal("one message has caused an early checkpoint")
+			}
+			time.Sleep(indexQuietInterval - indexSyncInterval)
 			if _, pos := s.index.durable(); pos != s.LogEnd() {
 				t.Fatalf("the index is durable up to %d, the log ends at %d", pos, s.LogEnd())
 			}
