@@ -226,20 +226,14 @@ func (s *Segments) inLogBelow(r Range, end int64) (span, error) {
 // copyFromLog writes segments with the messages of all ranges that only the log below a physical offset has. It reports
 // whether there were any.
 func (s *Segments) copyFromLog(ctx context.Context, end int64, round *retention.Round) (bool, error) {
-	at, err := s.place()
-	if err != nil {
-		return s.copyBelow(ctx, end, round, movePercent)
-	}
-	return s.copyBelow(ctx, end, round, s.copyPercent(&at))
+	return s.copyBelow(ctx, end, round, movePercent)
 }
 
 func (s *Segments) copyBelow(ctx context.Context, end int64, round *retention.Round, maxPercent int) (copied bool, err error) {
 	w := s.newWriter(maxPercent, func(g *segment) {
 		s.shelf.replace(nil, []*segment{g})
 		s.stats.moved.Add(g.size)
-		if at := s.rounds.turnAt; !at.away() {
-			s.d.Disks.Copied(s.d.Root, at.target.Device, g.size)
-		}
+		s.d.Disks.Copied(s.d.Root, s.rounds.turnAt.target.Device, g.size)
 		round.MeasureDisks()
 		copied = true
 	})

@@ -34,8 +34,8 @@ type place struct {
 }
 
 // findPlace measures the disks. New segments go to the log's disk with the most room, and there into the store's root
-// directory if possible. Unless finished is true, they always go there, because the previous release looks nowhere else.
-func findPlace(fsys vfs.FS, cfg *store.Config, finished bool) (p place, err error) {
+// directory if possible.
+func findPlace(fsys vfs.FS, cfg *store.Config) (p place, err error) {
 	if p.root, err = fsys.Usage(cfg.Root); err != nil {
 		return p, err
 	}
@@ -59,7 +59,7 @@ func findPlace(fsys vfs.FS, cfg *store.Config, finished bool) (p place, err erro
 	}
 	p.log.Device = devices[0]
 	p.rootAway = !slices.Contains(devices, p.root.Device)
-	p.besideLog = finished && p.target.Device != p.root.Device
+	p.besideLog = p.target.Device != p.root.Device
 	if !p.besideLog {
 		p.dir = filepath.Join(cfg.Root, Dir)
 		p.target = p.root
@@ -67,22 +67,7 @@ func findPlace(fsys vfs.FS, cfg *store.Config, finished bool) (p place, err erro
 	return p, nil
 }
 
-// away reports whether new segments go to a disk that the log does not use.
-func (p *place) away() bool { return p.rootAway && !p.besideLog }
-
-func (s *Segments) place() (place, error) {
-	return findPlace(s.d.FS, s.d.Config(), s.d.Format.Finished() >= dataformat.V10)
-}
-
-// copyPercent returns the usage up to which a move may fill the disk of a place. Away from the log, no removal follows,
-// and the queues need room there.
-func (s *Segments) copyPercent(at *place) int {
-	if !at.away() {
-		return movePercent
-	}
-	filling, clean, _ := s.d.Config().Retention.DiskLevels()
-	return min(filling, clean)
-}
+func (s *Segments) place() (place, error) { return findPlace(s.d.FS, s.d.Config()) }
 
 // dirFor returns the directory for a new segment, or an error if its bytes would fill that disk above a usage in percent.
 func (s *Segments) dirFor(bytes int64, maxPercent int) (string, error) {
@@ -109,12 +94,8 @@ func roomBelow(disk vfs.Usage, percent int) int64 {
 }
 
 func noRoom(at *place, bytes int64) error {
-	remedy := "add disk space"
-	if at.away() {
-		remedy = "run 'goddard cluster upgrade finish', so that segments can use the disk of the log"
-	}
 	return fmt.Errorf("the disk of %s is %d %% full, and has no room for %d MiB of wanted messages: let the groups that "+
-		"'goddard group check' names catch up, or %s", at.dir, retention.UsedPercent(&at.target), (bytes+1<<20-1)>>20, remedy)
+		"'goddard group check' names catch up, or add disk space", at.dir, retention.UsedPercent(&at.target), (bytes+1<<20-1)>>20)
 }
 
 // isAway reports whether a segment lies on a disk that the log does not use.
@@ -151,7 +132,7 @@ func (s *Segments) relocate(ctx context.Context, round *retention.Round) error {
 	_, clean, _ := s.d.Config().Retention.DiskLevels()
 	began := time.Now()
 	at, err := s.place()
-	if err != nil || !at.rootAway || at.away() || s.backups.running() {
+	if err != nil || !at.rootAway || s.backups.running() {
 		return err
 	}
 	for _, g := range s.shelf.all() {

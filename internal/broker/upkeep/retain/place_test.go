@@ -30,25 +30,23 @@ func (mounts) Usage(path string) (vfs.Usage, error) {
 func TestPlaceOfSegments(t *testing.T) {
 	t.Parallel()
 	for situation, row := range map[string]struct {
-		logDirs  string
-		finished bool
-		// want has the directory, the size of the log's disks, and the result of away.
+		logDirs string
+		// want has the directory, and the size of the log's disks.
 		want string
 	}{
-		"one disk":                   {"", true, "/data/store/segments 100 false"},
-		"another directory":          {"/data/log", true, "/data/store/segments 100 false"},
-		"a mount point":              {"/one", true, "/one/segments 100 false"},
-		"an unfinished upgrade":      {"/one", false, "/data/store/segments 100 true"},
-		"a list":                     {"/one/a,/two/b", true, "/two/b/segments 200 false"},
-		"a list on one disk":         {"/two/a,/two/b", true, "/two/a/segments 100 false"},
-		"a list with a failed disk":  {"/gone/a,/one/b", true, "/one/b/segments 100 false"},
-		"a list with the root's own": {"/data/a,/one/b", false, "/data/store/segments 200 false"},
-		"only a failed disk":         {"/gone/a", true, "no disk of the log can be measured"},
+		"one disk":                   {"", "/data/store/segments 100"},
+		"another directory":          {"/data/log", "/data/store/segments 100"},
+		"a mount point":              {"/one", "/one/segments 100"},
+		"a list":                     {"/one/a,/two/b", "/two/b/segments 200"},
+		"a list on one disk":         {"/two/a,/two/b", "/two/a/segments 100"},
+		"a list with a failed disk":  {"/gone/a,/one/b", "/one/b/segments 100"},
+		"a list with the root's own": {"/data/a,/one/b", "/one/b/segments 200"},
+		"only a failed disk":         {"/gone/a", "no disk of the log can be measured"},
 	} {
-		at, err := findPlace(mounts{}, &store.Config{Root: "/data/store", CommitLogDir: row.logDirs}, row.finished)
+		at, err := findPlace(mounts{}, &store.Config{Root: "/data/store", CommitLogDir: row.logDirs})
 		got := fmt.Sprint(err)
 		if err == nil {
-			got = fmt.Sprintf("%s %d %t", at.dir, at.log.Total, at.away())
+			got = fmt.Sprintf("%s %d", at.dir, at.log.Total)
 		}
 		if got != row.want {
 			t.Errorf("%s: got %s, want %s", situation, got, row.want)

@@ -137,7 +137,7 @@ func (p *plan) fitMove() error {
 	if err != nil {
 		return nil // The move itself will show it.
 	}
-	room := max(roomBelow(at.target, p.s.copyPercent(&at)), 0)
+	room := max(roomBelow(at.target, movePercent), 0)
 	cfg := &p.s.d.Config().Retention
 	_, clean, _ := cfg.DiskLevels()
 	pressed := retention.UsedPercent(&at.log) > clean || p.round.ReplicasFull || p.s.exceeds(p.round, cfg.ReservedBytes)
