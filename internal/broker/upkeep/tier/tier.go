@@ -195,6 +195,9 @@ var errDeleted = errors.New("the topic was deleted")
 func (t *Tier) commit(c *change, name string) error {
 	t.committing.Lock()
 	defer t.committing.Unlock()
+	if err := t.d.Term.Prepare(statelog.Tier); err != nil {
+		return fmt.Errorf("change the catalog: %w", err)
+	}
 	unlessDeleted := func(do func()) error {
 		t.mu.Lock()
 		defer t.mu.Unlock()
