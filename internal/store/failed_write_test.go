@@ -125,7 +125,7 @@ func runWithWriteFault(t *testing.T, queueIndex string, fault *writeFault) (used
 		keys = append(keys, key)
 		time.Sleep(3 * time.Second)
 	}
-	time.Sleep(2 * time.Minute)
+	time.Sleep(indexQuietInterval + time.Minute)
 
 	disk.FailWrites(nil)
 	if fault.total > fault.limit {
