@@ -116,9 +116,11 @@ func TestGroupsKeepTheirMembersInAFailover(t *testing.T) {
 			fault(s)
 			time.Sleep(20 * time.Second)
 			s.fill("orders", 6, 60, 120)
-			w := s.dial(2)
-			for group, members := range readers {
+			for _, members := range readers {
 				s.await("all is read", func() bool { return len(valuesRead(members...)) == 120 })
+			}
+			w := s.dial(2) // Reading can take a minute, and a server closes a new connection that stays silent for 30 s.
+			for group := range readers {
 				s.awaitStable(w, group, 2)
 				s.await("all is committed", func() bool {
 					return !slices.ContainsFunc(w.committed(group, "orders", 6).Topics[0].Partitions,
