@@ -155,10 +155,11 @@ func (b *Broker) connectHolds(context.Context, *Deps) error {
 		OffsetByTime: func(ctx context.Context, q store.QueueName, ms int64) (int64, error) {
 			return b.tier.OffsetByTime(ctx, q.Topic, q.QueueID, ms, false)
 		},
-		MovedWhole: b.tier.Segments.MovedWhole,
-		Resends:    b.resendHandler().Of,
-		Filter:     b.newReadFilters().ForStore,
-		Segments:   b.tier.Segments,
+		MovedWhole:  b.tier.Segments.MovedWhole,
+		Resends:     b.resendHandler().Of,
+		Filter:      b.newReadFilters().ForStore,
+		OtherGroups: b.view.OtherGroups,
+		Segments:    b.tier.Segments,
 	})
 	return nil
 }

@@ -135,6 +135,35 @@ func testDeploymentOfALaggingGroup(t *testing.T) {
 	}
 }
 
+func TestBacklogsOfLanes(t *testing.T) { virtual.Test(t, testBacklogsOfLanes) }
+
+// Each side is reported with its own messages. A lane that falls back, or that has none, needs no member.
+func testBacklogsOfLanes(t *testing.T) {
+	o := newOutage(t)
+	o.single()
+	o.connect(balancer).want(ok, commit(0))
+	for lane, fallback := range map[string]string{"waits": "never", "empty": "never", "yields": "2m"} {
+		o.run("group create " + lane + " --lane-of billing --lane-filter env='" + lane + "' --lane-fallback " + fallback)
+	}
+	o.run("produce orders a b")
+	o.run("produce orders c d e --property env=waits")
+	o.run("produce orders f --property env=yields")
+	for _, ofBase := range []int{2, 3, 3} {
+		time.Sleep(95 * time.Second)
+		list, _ := o.status("")
+		if subjects(list) != "no_members:billing no_members:waits" ||
+			!strings.Contains(list[0].Cause, fmt.Sprintf("at least %d,", ofBase)) || !strings.Contains(list[1].Cause, "at least 3,") {
+			t.Errorf("got %+v, want %d messages of the base, and 3 of the lane that waits", list, ofBase)
+		}
+	}
+
+	o.run("produce orders" + strings.Repeat(" m", 2500)) // A sample of so many never counts as none.
+	time.Sleep(5 * time.Minute)
+	if list, _ := o.status(""); strings.Contains(subjects(list), "yields") {
+		t.Errorf("a lane that has fallen back is reported: %+v", list)
+	}
+}
+
 func TestSlowMessageIsProgress(t *testing.T) { virtual.Test(t, testSlowMessageIsProgress) }
 
 // One message stays in flight and holds the offset back, while the group finishes the others.

@@ -50,8 +50,10 @@ type Parts struct {
 	// Resends returns which dead letters of a topic were resent.
 	Resends func(topic string) protocol.Resends
 	// Filter returns the filter of a subscription, or nil if all messages match.
-	Filter   func(group, topic, kind, expression string) (store.Filter, error)
-	Segments Segments
+	Filter func(group, topic, kind, expression string) (store.Filter, error)
+	// OtherGroups is groupview.View.OtherGroups. It may be nil.
+	OtherGroups func(group, topic string, id int32, from, end int64) int64
+	Segments    Segments
 }
 
 // Segments is what a Service needs to know of package retain.

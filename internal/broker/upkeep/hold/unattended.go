@@ -19,6 +19,8 @@ const (
 	unattendedAfter = time.Minute
 	// unattendedRest is the shortest time for which Unattended reuses a result.
 	unattendedRest = 2 * time.Second
+	// countFor limits the time for counting one backlog.
+	countFor = time.Second
 	// maxUnattended limits the result of Unattended for all groups.
 	maxUnattended = 1000
 )
@@ -109,13 +111,12 @@ func (s *Service) departures(last *unattended) map[string]time.Time {
 }
 
 // needsMember reports whether a group has no member, although its settings say that it is meant to consume a topic.
-// The base of a lane takes the messages of a lane without members.
 func (s *Service) needsMember(group, topic string) bool {
 	g := s.d.Groups.Get(group)
 	if g == nil || protocol.IsSystemGroup(group) || s.d.Readers.Clients.Consumers(group) != nil {
 		return false
 	}
-	return g.ConsumeEnable && g.HoldsLog(topic) && g.LaneOf() == ""
+	return g.ConsumeEnable && g.HoldsLog(topic)
 }
 
 func (s *Service) unattendedIn(ctx context.Context, t *topic.Config, leftAt map[string]time.Time) (list []protocol.GroupFault) {
@@ -127,10 +128,13 @@ func (s *Service) unattendedIn(ctx context.Context, t *topic.Config, leftAt map[
 		}
 		return list
 	}
-	if since := s.leadsSince.Load(); since == nil || time.Since(*since) < unattendedAfter {
+	leads := s.leadsSince.Load()
+	if leads == nil {
 		return nil
 	}
-	needsMember := func(group string) bool { return s.needsMember(group, t.TopicName) }
+	needsMember := func(group string) bool {
+		return s.needsMember(group, t.TopicName) && time.Since(*leads) >= s.patience(group)
+	}
 	if !slices.ContainsFunc(s.d.Readers.GroupsOf(t.TopicName), needsMember) {
 		return nil
 	}
@@ -140,17 +144,45 @@ func (s *Service) unattendedIn(ctx context.Context, t *topic.Config, leftAt map[
 		span := s.locate(h)
 		oldest := st.TimeOf(span.Queue.Topic, span.Queue.QueueID, span.From)
 		since := max(oldest, leftAt[h.Group].UnixMilli()) // A deployment leaves even an old backlog without members.
-		if oldest > 0 && now.Sub(time.UnixMilli(since)) >= unattendedAfter {
+		if oldest <= 0 || now.Sub(time.UnixMilli(since)) < s.patience(h.Group) {
+			continue
+		}
+		if waiting := s.ownMessages(h); waiting > 0 {
 			list = append(list, protocol.GroupFault{
 				Kind:    protocol.UnattendedBacklog,
 				Group:   h.Group,
 				Topic:   h.Topic,
-				Waiting: h.Messages,
+				Waiting: waiting,
 				Since:   since,
 			})
 		}
 	}
 	return list
+}
+
+// patience returns for how long the backlog of a group may wait without a member. A lane first gets the time to fall back.
+func (s *Service) patience(group string) time.Duration {
+	if g := s.d.Groups.Get(group); g.LaneOf() != "" {
+		return unattendedAfter + g.Lane().Fallback
+	}
+	return unattendedAfter
+}
+
+// ownMessages counts the messages of a hold that go to its group, and not to a lane or the base. That may read the disk, so
+// it leaves out the remaining queues after countFor, if it has found any message.
+func (s *Service) ownMessages(h *hold) (n int64) {
+	others := s.parts.Load().OtherGroups
+	if others == nil {
+		return h.Messages
+	}
+	began := time.Now()
+	for _, span := range h.spans {
+		n += span.End - span.From - others(h.Group, span.Queue.Topic, span.Queue.QueueID, span.From, span.End)
+		if n > 0 && time.Since(began) > countFor {
+			break
+		}
+	}
+	return n
 }
 
 // lettersAfter returns the number of dead letters in a topic that were stored after a time, and not resent.
