@@ -136,8 +136,15 @@ func (f Finding) In(name string) bool {
 	return name == "" || ((f.Scope == OfGroup || f.Scope == OfTopic) && namespace.Contains(name, f.Subject))
 }
 
+// sortWorstFirst sorts by severity. The kinds keep the order in which they first appear, and each is sorted by subject.
 func sortWorstFirst(list []Finding) {
-	slices.SortStableFunc(list, func(a, b Finding) int { return cmp.Compare(rank(a.Severity), rank(b.Severity)) })
+	first := map[Kind]int{}
+	for i, f := range slices.Backward(list) {
+		first[f.Kind] = i
+	}
+	slices.SortStableFunc(list, func(a, b Finding) int {
+		return cmp.Or(cmp.Compare(rank(a.Severity), rank(b.Severity)), first[a.Kind]-first[b.Kind], cmp.Compare(a.Subject, b.Subject))
+	})
 }
 
 // describe sets the cause, in English.

@@ -5,8 +5,8 @@ package findings
 
 import (
 	"encoding/json"
-	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -97,7 +97,7 @@ func (o *observation) endUnless(lasts func(*Episode) bool) {
 
 // add continues or begins the entry of a finding.
 func (o *observation) add(f Finding) {
-	f.Cause = fmt.Sprintf("%.*s", maxCause, f.Cause)
+	f.Cause = shortened(f.Cause)
 	f.phrase = nil
 	f.grace = 0
 	if f.Since.IsZero() {
@@ -116,6 +116,19 @@ func (o *observation) add(f Finding) {
 		o.open++
 		o.begin(f)
 	}
+}
+
+// shortened returns a cause of at most maxCause characters. A longer one ends with an ellipsis, after a whole word if possible.
+func shortened(cause string) string {
+	runes := []rune(cause)
+	if len(runes) <= maxCause {
+		return cause
+	}
+	cause = string(runes[:maxCause-1])
+	if space := strings.LastIndexByte(cause, ' '); space > len(cause)/2 {
+		cause = cause[:space+1]
+	}
+	return cause + "…"
 }
 
 // withdraw takes the present finding out of an entry of notices, because it needs a person now.

@@ -91,6 +91,33 @@ func TestHistoryIsSortedAndKeepsTheHighestCount(t *testing.T) {
 	}
 }
 
+func TestHistoryMarksACauseThatItCuts(t *testing.T) {
+	t.Parallel()
+	for cause, want := range map[string]string{
+		strings.Repeat("界", maxCause):   strings.Repeat("界", maxCause),
+		strings.Repeat("界", maxCause+1): strings.Repeat("界", maxCause-1) + "…",
+		strings.Repeat("unread ", 40):   strings.Repeat("unread ", 34) + "…",
+	} {
+		f := stuck("billing")
+		f.Cause = cause
+		if h, _ := (History{}).Observe([]Finding{f}, false, night); h[0].Cause != want {
+			t.Errorf("got %q, want %q", h[0].Cause, want)
+		}
+	}
+}
+
+func TestFindingsOfAKindAreSortedBySubject(t *testing.T) {
+	t.Parallel()
+	letters := Finding{Kind: DeadLetters, Severity: Warning, Subject: "a"}
+	var got string
+	for _, f := range Date([]Finding{stuck("c"), letters, stuck("b"), {Kind: NoMaster, Severity: Error, Subject: "d"}}, nil, true, night) {
+		got += f.Subject
+	}
+	if got != "dbca" {
+		t.Errorf("the order is %s", got)
+	}
+}
+
 func TestEqualFindingsOfSeveralBrokersAreOne(t *testing.T) {
 	t.Parallel()
 	if list := Date([]Finding{stuck("billing"), stuck("audit"), stuck("billing")}, nil, true, night); len(list) != 2 {
