@@ -239,6 +239,9 @@ func testLimitLoweredAtStartWaits(t *testing.T) {
 		}
 	}
 	state := r.success(protocol.GetBrokerRuntimeInfo, ext{"extended": true})
+	if want := `"value":"fileReservedBytes=500"`; !strings.Contains(string(state.Body), want) {
+		t.Errorf("the cause of the fault lacks the argument %s: %s", want, state.Body)
+	}
 	if want := "config set fileReservedBytes=500"; !strings.Contains(string(state.Body), want) {
 		t.Errorf("the broker's state lacks %q", want)
 	}

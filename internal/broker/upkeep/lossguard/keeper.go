@@ -60,8 +60,8 @@ type Facts interface {
 
 // Kept describes the old values that stay in force.
 type Kept struct {
-	// Text names these values, and what the configured ones would cost.
-	Text string
+	// Settings has the configured values that do not apply, as KEY=VALUE with spaces between them.
+	Settings string
 	// Command has the arguments of the command that sets the configured values, without its flags.
 	Command string
 }
@@ -272,13 +272,10 @@ func (k *Keeper) assess(configured, kept Settings) {
 		return
 	}
 	k.facts.Set(keptFact, string(javajson.Marshal(kept, javajson.Standard)))
-	report := &Kept{
-		Text:    keptText(keys, kept) + ", because " + strings.Join(reasons, "; "),
-		Command: forcingCommand(keys, configured),
-	}
+	report := &Kept{Settings: assignments(keys, configured), Command: forcingCommand(keys, configured)}
 	if last := k.kept.Swap(report); last == nil || last.Command != report.Command {
 		k.d.Logger.Warn("a lower limit in the settings is not applied: correct it, or force it as 'goddard status' shows",
-			"kept", report.Text, events.Health.Attr())
+			"settings", report.Settings, "reason", strings.Join(reasons, "; "), events.Health.Attr())
 	}
 }
 
@@ -295,17 +292,12 @@ func (k *Keeper) release(keys []string, assessed Settings) bool {
 	return true
 }
 
-func keptText(keys []string, kept Settings) string {
+func assignments(keys []string, values Settings) string {
 	var parts []string
 	for _, key := range keys {
-		if value, found := kept[key]; found {
-			parts = append(parts, key+"="+value)
-		}
+		parts = append(parts, key+"="+values[key])
 	}
-	if kept[TimeChosen] != "" {
-		parts = append(parts, "unread messages beyond "+RetentionTime)
-	}
-	return strings.Join(parts, " and ")
+	return strings.Join(parts, " ")
 }
 
 // forcingCommand returns the arguments of the command that gives some settings their configured values.
@@ -313,11 +305,7 @@ func forcingCommand(keys []string, configured Settings) string {
 	if slices.Contains(keys, RetentionTime) && configured[TimeChosen] == "false" { // To set it would remove more.
 		return "config unset " + RetentionTime
 	}
-	command := "config set"
-	for _, key := range keys {
-		command += " " + key + "=" + configured[key]
-	}
-	return command
+	return "config set " + assignments(keys, configured)
 }
 
 // save records the accepted values for the next run. A failure is only logged, because a broker with a full disk must work.

@@ -234,9 +234,7 @@ func TestHowAKeptLimitEnds(t *testing.T) {
 			s.keeper.Accept([]string{"fileReservedBytes", "listenPort"})
 			s.Pass(time.Second)
 			s.want(defaultTime, setTwoHours)
-			if text := s.keeper.Kept().Text; !strings.Contains(text, "fileReservedTime=72") || !strings.Contains(text, "billing loses 2") {
-				s.Errorf("the report is %q", text)
-			}
+			s.Want("the settings", s.keeper.Kept().Settings, "fileReservedTime=2")
 			end(s)
 			s.Pass(assessInterval + followInterval)
 			s.want("", "")

@@ -123,7 +123,8 @@ func keptLimits(_ context.Context, b broker) []protocol.Fault {
 	if kept == nil {
 		return nil
 	}
-	cause := protocol.Say("Broker %s does not apply a lower limit in its settings, and keeps %s. Correct the settings, or run 'goddard %s'.",
-		protocol.TheReporter, kept.Text, protocol.TheCommand)
+	cause := protocol.Say(
+		"Broker %s does not apply %s, which would remove unread messages. To keep the old limit, remove or correct the setting in the flag or file. To accept the loss, force it.",
+		protocol.TheReporter, kept.Settings)
 	return []protocol.Fault{{Cause: cause, Command: kept.Command + " --broker " + protocol.TheReporter + " --force"}}
 }
