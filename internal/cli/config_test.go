@@ -79,13 +79,14 @@ func TestConvertFailsForAValueWithAComment(t *testing.T) {
 
 func TestShortBackupIntervalNeedsAUnit(t *testing.T) {
 	t.Parallel()
+	seconds := map[string]string{"1440": "1.44 s", "59999": "59.999 s"}
 	for value, want := range map[string]string{
 		"1440": "", "59999": "", "60000": "60000", "1440m": "86400000", "1440ms": "1.44s", "30s": "30s",
 	} {
 		file := writeFile(t, filepath.Join(t.TempDir(), "broker.conf"), "backupInterval="+value+"\n")
 		for _, source := range [][]string{{"--set", "backupInterval=" + value}, {"-c", file}} {
 			got := printed(t, append([]string{"broker", "--print-config"}, source...)...)
-			refused := got.code != exitOK && strings.Contains(got.err, "want a unit for less than a minute")
+			refused := got.code != exitOK && strings.Contains(got.err, "because "+value+" would mean "+seconds[value])
 			if refused != (want == "") || !refused && !strings.Contains(got.out, "backupInterval="+want) {
 				t.Errorf("%s: exit code %d, want %q: %s", source, got.code, want, got.err)
 			}

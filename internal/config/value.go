@@ -101,7 +101,9 @@ func (f *Field) set(v reflect.Value, text string) error {
 		v.Set(splitList(text, v.Type(), f.Port))
 	default:
 		if needsUnit(f.Key, text) {
-			return &ValueError{Key: f.Key, Value: text, Want: "a unit for less than a minute, such as " + text + "m or " + text + "ms"}
+			ms, _ := strconv.ParseFloat(text, 64)
+			want := fmt.Sprintf("a unit, such as %[1]sm or %[1]sms, because %[1]s would mean %g s", text, ms/1000)
+			return &ValueError{Key: f.Key, Value: text, Want: want}
 		}
 		number := WithoutUnit(f.Key, text)
 		if f.Unit != 0 {
