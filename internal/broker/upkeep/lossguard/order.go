@@ -162,6 +162,10 @@ func (g *Guard) judgeTopic(ctx context.Context, name string, changes map[string]
 	if len(changes) == 0 || k == nil {
 		return false, nil
 	}
+	var never *protocol.Phrase
+	for _, group := range slices.Sorted(maps.Keys(places)) {
+		never = cmp.Or(never, neverGrows(places[group]))
+	}
 	obstacle := protocol.Say("it is on several broker groups")
 	for _, group := range slices.Sorted(maps.Keys(changes)) {
 		before, t := places[group], changes[group]
@@ -179,10 +183,11 @@ func (g *Guard) judgeTopic(ctx context.Context, name string, changes map[string]
 			return false, protocol.Say(
 				"topic %s is still growing to %s queues. Repeat the change when 'goddard topic describe %s' shows that it has grown",
 				name, before.WriteQueueNums, name)
-		default:
+		case never == nil:
 			obstacle = g.obstacle(before, t)
 		}
 	}
+	obstacle = cmp.Or(never, obstacle) // Removing another obstacle would not help.
 	if unknown != nil {
 		return obstacle == nil, protocol.Say("%s, and its other broker groups cannot be checked now (%s)", k.is, unknown)
 	}
@@ -204,17 +209,24 @@ func (g *Guard) routesAreSlow() bool {
 	return last != nil && time.Since(*last) < routePause
 }
 
-// obstacle returns why a change of a topic that is on one broker group is no growth, or nil.
-func (g *Guard) obstacle(before *protocol.TopicConfig, t *protocol.ProposedTopic) *protocol.Phrase {
-	kind := topic.MessageType(strings.ToUpper(before.Attributes["message.type"]))
-	from := before.WriteQueueNums
+// neverGrows returns why no change of a topic can be a growth, or nil.
+func neverGrows(c *protocol.TopicConfig) *protocol.Phrase {
+	kind := topic.MessageType(strings.ToUpper(c.Attributes["message.type"]))
 	switch {
-	case protocol.IsNumbered(before.Attributes):
+	case protocol.IsNumbered(c.Attributes):
 		return protocol.Say("Kafka's clients use it")
-	case protocol.IsCompacted(before.Attributes):
+	case protocol.IsCompacted(c.Attributes):
 		return protocol.Say("it is compacted")
 	case kind == topic.Lite || kind == topic.Priority:
 		return protocol.Say("it has the type %s", string(kind))
+	}
+	return nil
+}
+
+// obstacle returns why a change of a topic that can grow, and is on one broker group, is no growth, or nil.
+func (g *Guard) obstacle(before *protocol.TopicConfig, t *protocol.ProposedTopic) *protocol.Phrase {
+	from := before.WriteQueueNums
+	switch {
 	case !protocol.Multiplies(from, t.WriteQueues):
 		return protocol.Say("its %s queues can only be multiplied, for example to %s", from, 2*from)
 	case t.WriteQueues > protocol.MaxGrownQueues:
