@@ -55,7 +55,7 @@ func (c *DeleteGroup) Describe(ctx context.Context, p *Plan) error {
 	if letters, _ := groupadmin.ReadDeadLetters(ctx, p.Admin, p.Target, c.Group); letters != nil {
 		p.Keep(Item{Kind: DeadLetters, Count: letters.Count(), Text: protocol.Say("dead letters that stay: %d", letters.Count())})
 	}
-	progress, err := groupadmin.Backlog(ctx, p.Admin, p.Target, c.Group, 1)
+	progress, err := groupadmin.AtStake(ctx, p.Admin, p.Target, c.Group, 1)
 	if base := configs.LaneOf(); base != "" { // Brokers refuse the deletion if the base cannot take the messages.
 		if progress != nil && totalLag(progress) > 0 {
 			p.Warn(safety.InUse, protocol.Say("the unfinished messages of lane %s go to its base group %s", c.Group, base))

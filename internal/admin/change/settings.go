@@ -29,8 +29,8 @@ func (c *SetSettings) Subject() string { return fmt.Sprint("set ", admin.SortedK
 // Describe implements Change.
 func (c *SetSettings) Describe(ctx context.Context, p *Plan) error {
 	p.Bind(c.Values)
-	review := safety.ReviewSettings(ctx, p.Admin, p.Target, protocol.SettingsQuery{Set: c.Values}, c.OnlyMasters)
-	if err := review.Refusal(); err != nil {
+	review, err := p.reviewSettings(ctx, protocol.SettingsQuery{Set: c.Values}, c.OnlyMasters)
+	if err != nil {
 		return err
 	}
 	known := append(review.Lowered(ctx, p.Admin, p.Target), review.Warnings()...)
@@ -43,6 +43,15 @@ func (c *SetSettings) Describe(ctx context.Context, p *Plan) error {
 func (c *SetSettings) Execute(ctx context.Context, p *Plan) (_ []admin.Broker, err error) {
 	c.Changed, err = clusteradmin.SetBrokerSettings(ctx, p.Admin, p.Target, !c.OnlyMasters, c.Values)
 	return nil, err
+}
+
+// reviewSettings asks the brokers about a change of their settings. It fails if they would not make it.
+func (p *Plan) reviewSettings(ctx context.Context, q protocol.SettingsQuery, onlyMasters bool) (*safety.SettingsReview, error) {
+	review := safety.ReviewSettings(ctx, p.Admin, p.Target, q, onlyMasters)
+	if err := review.Refusal(); err != nil {
+		return nil, err
+	}
+	return review, clusteradmin.CheckBrokerSettings(ctx, p.Admin, p.Target, review.Unlisted())
 }
 
 // UnsetSettings discards the values that requests have given to settings of brokers.
@@ -58,7 +67,10 @@ func (c *UnsetSettings) Subject() string { return fmt.Sprint("unset ", c.Keys) }
 
 // Describe implements Change.
 func (c *UnsetSettings) Describe(ctx context.Context, p *Plan) error {
-	review := safety.ReviewSettings(ctx, p.Admin, p.Target, protocol.SettingsQuery{Unset: c.Keys}, false)
+	review, err := p.reviewSettings(ctx, protocol.SettingsQuery{Unset: c.Keys}, false)
+	if err != nil {
+		return err
+	}
 	original, shared := review.Unset()
 	costs := safety.Assess(ctx, p.Admin, p.Target, &protocol.ProposedChange{Settings: shared, Unset: original})
 	p.addCosts(costs, append(review.Lowered(ctx, p.Admin, p.Target), review.Warnings()...))

@@ -27,7 +27,7 @@ type reader struct {
 
 // readersOf returns the progress of the groups of a topic at the plan's target. After an error, it is incomplete.
 func readersOf(ctx context.Context, p *Plan, topic string) ([]reader, error) {
-	groups, err := topicadmin.TopicGroups(ctx, p.Admin, p.Target, topic)
+	groups, err := topicadmin.AwaitedGroups(ctx, p.Admin, p.Target, topic)
 	if err != nil {
 		return nil, err
 	}
@@ -38,7 +38,7 @@ func readersOf(ctx context.Context, p *Plan, topic string) ([]reader, error) {
 	all, errs := make([]reader, len(groups)), make([]error, len(groups))
 	parallel.Each(maxParallel, groups, func(i int, group string) {
 		var progress *protocol.ConsumeStats
-		progress, errs[i] = groupadmin.Backlog(ctx, p.Admin, p.Target.Around(topic), group, maxLight)
+		progress, errs[i] = groupadmin.AtStake(ctx, p.Admin, p.Target.Around(topic), group, maxLight)
 		all[i] = reader{group: group, queues: map[protocol.MessageQueue]protocol.OffsetWrapper{}}
 		if progress != nil {
 			all[i].add(topic, progress)

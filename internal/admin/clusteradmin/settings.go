@@ -42,6 +42,27 @@ func SetBrokerSettings(ctx context.Context, a *admin.Conn, t admin.Target, slave
 	return changeBrokers(ctx, a, t, slaves, set)
 }
 
+// CheckBrokerSettings returns the error that a change of some settings would have, if the target or one of them does not exist.
+func CheckBrokerSettings(ctx context.Context, a *admin.Conn, t admin.Target, keys []string) error {
+	if len(keys) == 0 {
+		return nil
+	}
+	if _, err := a.Nodes(ctx, t); err != nil {
+		return err
+	}
+	brokers, _ := a.BrokerSettings(ctx, t) // The change itself reports the brokers that fail.
+	known := map[string]string{}
+	for _, b := range brokers {
+		maps.Copy(known, b.Values)
+	}
+	for _, key := range keys {
+		if _, found := known[key]; !found && len(known) > 0 {
+			return unknownSetting(key, known)
+		}
+	}
+	return nil
+}
+
 // changeBrokers finds the brokers of a target, and passes them to change. Its arguments are those of changeSettings.
 func changeBrokers(
 	ctx context.Context, a *admin.Conn, t admin.Target, slaves bool,

@@ -237,6 +237,12 @@ func Backlog(
 	return consumeStats(ctx, a, t, &h)
 }
 
+// AtStake is like Backlog, but has all that the group can lose: also what waits for its departed members, and in topics to
+// which no member subscribes now.
+func AtStake(ctx context.Context, a *admin.Conn, t admin.Target, group string, maxLight int32) (*protocol.ConsumeStats, error) {
+	return consumeStats(ctx, a, t, &protocol.ConsumeStatsHeader{ConsumerGroup: group, Estimate: true, MaxLight: maxLight, Stored: true})
+}
+
 func consumeStats(ctx context.Context, a *admin.Conn, t admin.Target, h *protocol.ConsumeStatsHeader) (*protocol.ConsumeStats, error) {
 	masters, err := a.Readable(ctx, t)
 	if err != nil {

@@ -57,6 +57,8 @@ type OffsetChange struct {
 	ahead finishedAhead
 	lite  *liteChange // set if QueueID is protocol.AllLiteTopics
 	skip  *skipChange // may be nil
+	// departed is the progress of the slowest departed member, if that is behind From.
+	departed *protocol.OffsetWrapper
 }
 
 // finishedAhead is what a group has finished behind its offset: count of the messages before end. For a member that
@@ -84,7 +86,19 @@ func (c *OffsetChange) Skipped() int64 {
 	if c.lite != nil {
 		return c.lite.effect.Skipped
 	}
+	c = c.ofSlowest()
 	return max(max(c.To, c.First)-max(c.From, c.First)-(c.ahead.count-c.forgotten()), 0)
+}
+
+// ofSlowest returns the change as it affects the member that is furthest behind, even if that has departed.
+func (c *OffsetChange) ofSlowest() *OffsetChange {
+	if c.departed == nil {
+		return c
+	}
+	own := *c
+	own.From = c.departed.ConsumerOffset
+	own.ahead = finishedAhead{c.departed.FinishedAhead(), c.departed.PullOffset}
+	return &own
 }
 
 // Position is a position in a queue. The zero value is the first message.
@@ -121,12 +135,15 @@ type queueState struct {
 	ahead      finishedAhead
 	first, end int64
 
-	afterNewest int64 // see OffsetChange
+	afterNewest int64                   // see OffsetChange
+	departed    *protocol.OffsetWrapper // see OffsetChange
 }
 
 // changeTo returns the change that moves the group to an offset.
 func (q *queueState) changeTo(topic string, to int64) OffsetChange {
-	return OffsetChange{Broker: q.broker, Topic: topic, QueueID: q.id, From: q.committed, To: to, First: q.first, End: q.end, ahead: q.ahead}
+	return OffsetChange{
+		Broker: q.broker, Topic: topic, QueueID: q.id, From: q.committed, To: to, First: q.first, End: q.end, ahead: q.ahead, departed: q.departed,
+	}
 }
 
 // queuesOf returns the state of a group in the queues of a topic at the brokers of the target. Groups and topics that do not exist
@@ -181,6 +198,10 @@ func queuesAt(ctx context.Context, a *admin.Conn, b admin.Broker, group, topic s
 	if err != nil {
 		return nil, err
 	}
+	stored, err := askProgress(ctx, a, b, &protocol.ConsumeStatsHeader{ConsumerGroup: group, Topic: topic, Stored: true})
+	if err != nil {
+		return nil, err
+	}
 	after := afterNewest(stats.OffsetTable)
 	if sum, ok := progress.OffsetTable[protocol.MessageQueue{BrokerName: b.Name, Topic: topic, QueueID: protocol.AllLiteTopics}]; ok {
 		return []queueState{{broker: b, id: protocol.AllLiteTopics, end: sum.BrokerOffset, afterNewest: after}}, nil
@@ -188,7 +209,13 @@ func queuesAt(ctx context.Context, a *admin.Conn, b admin.Broker, group, topic s
 	var all []queueState
 	for q, o := range stats.OffsetTable {
 		p := progress.OffsetTable[q]
-		state := queueState{broker: b, id: q.QueueID, committed: max(p.ConsumerOffset, 0), first: o.MinOffset, end: o.MaxOffset}
+		state := queueState{broker: b, id: q.QueueID, first: o.MinOffset, end: o.MaxOffset}
+		if slowest := stored.OffsetTable[q]; slowest.ConsumerOffset < p.ConsumerOffset {
+			state.departed = &slowest
+		} else {
+			p = slowest // It differs if no present member reads the topic.
+		}
+		state.committed = max(p.ConsumerOffset, 0)
 		state.pulled = p.PullOffset
 		state.afterNewest = after
 		if n := p.FinishedAhead(); n > 0 {

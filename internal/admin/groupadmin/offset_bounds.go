@@ -41,8 +41,8 @@ func (p *OffsetPlan) Confine(ctx context.Context, a *admin.Conn, bound func(name
 	for i := range p.Changes {
 		c := &p.Changes[i]
 		limit, found := bound(c.boundName())
-		if !found || c.To >= c.From {
-			limit = max(limit, c.From)
+		if from := c.ofSlowest().From; !found || c.To >= from {
+			limit = max(limit, from)
 		}
 		limit = max(limit, c.First)
 		if c.To <= limit {

@@ -14,7 +14,7 @@ import (
 // Unread returns the number of unread messages in each queue of a topic: for the consumer group that is furthest behind, or
 // all messages if the topic has no group.
 func Unread(ctx context.Context, a *admin.Conn, t admin.Target, topic string) (map[protocol.MessageQueue]int64, error) {
-	groups, err := topicadmin.TopicGroups(ctx, a, t, topic)
+	groups, err := topicadmin.AwaitedGroups(ctx, a, t, topic)
 	if err != nil {
 		return nil, err
 	}
@@ -24,11 +24,11 @@ func Unread(ctx context.Context, a *admin.Conn, t admin.Target, topic string) (m
 		maxLight = 0
 	}
 	for _, group := range groups {
-		progress, err := SummedProgress(ctx, a, t.Around(topic), group, maxLight)
+		progress, err := consumeStats(ctx, a, t.Around(topic), &protocol.ConsumeStatsHeader{ConsumerGroup: group, MaxLight: maxLight, Stored: true})
 		if err != nil {
 			return nil, err
 		}
-		for q, p := range progress {
+		for q, p := range progress.OffsetTable {
 			if q.Topic == topic {
 				unread[q] = max(unread[q], p.Lag())
 			}

@@ -47,10 +47,16 @@ type Costs struct {
 	silent []string // has the broker groups that may lose more, because they could not be asked
 }
 
-// Assess asks the masters of a target what a change would cost. It reports no error, because the brokers check the change
-// again when they get it.
+// Assess asks the masters of a target, or the slave that it names, what a change would cost. It reports no error, because
+// the brokers check the change again when they get it.
 func Assess(ctx context.Context, a *admin.Conn, t admin.Target, change *protocol.ProposedChange) *Costs {
-	masters, _ := a.Masters(ctx, t)
+	masters, err := a.Masters(ctx, t)
+	if err != nil && t.Broker != "" { // A slave that is named by its address checks the change by itself.
+		nodes, _ := a.Nodes(ctx, t)
+		if len(nodes) == 1 && nodes[0].Addr == t.Broker {
+			masters = []admin.Broker{nodes[0].Broker}
+		}
+	}
 	c := &Costs{silent: a.Absent(t)}
 	for _, b := range masters {
 		if b.Addr == "" {

@@ -107,11 +107,12 @@ func (r *SettingsReview) keys() []string {
 
 // Refusal returns a Refusal if a broker would not take a value, or if several brokers would get one address.
 func (r *SettingsReview) Refusal() error {
-	for _, key := range admin.SortedKeys(r.query.Set) {
-		if strings.ContainsAny(r.query.Set[key], "\r\n") {
+	for _, key := range r.keys() {
+		value, isSet := r.query.Set[key]
+		if strings.ContainsAny(value, "\r\n") {
 			return Refusal{protocol.Say("setting %s: a value cannot have several lines", key)}
 		}
-		if len(r.brokers) > 1 && slices.Contains(ownAddressKeys, key) && !endsMapping(key, r.query.Set[key]) {
+		if isSet && len(r.brokers) > 1 && slices.Contains(ownAddressKeys, key) && !endsMapping(key, value) {
 			return Refusal{protocol.Say("%s is the address of one broker, but the change reaches %d: name one by its HOST:PORT",
 				key, len(r.brokers))}
 		}
@@ -123,6 +124,13 @@ func (r *SettingsReview) Refusal() error {
 		}
 	}
 	return nil
+}
+
+// Unlisted returns the keys that no broker has listed as one of its settings.
+func (r *SettingsReview) Unlisted() []string {
+	return slices.DeleteFunc(r.keys(), func(key string) bool {
+		return slices.ContainsFunc(r.brokers, func(b reviewed) bool { _, known := b.Settings[key]; return known })
+	})
 }
 
 // Needs returns the consent that the brokers need because their flags or variables would undo the change.
@@ -182,13 +190,6 @@ func (r *SettingsReview) effects(key string) (all Warnings) {
 		}
 	}
 	_, isSet := r.query.Set[key]
-	mayHave := func(b reviewed) bool {
-		_, known := b.Settings[key]
-		return known || !b.answered
-	}
-	if len(r.brokers) > 0 && !slices.ContainsFunc(r.brokers, mayHave) {
-		return Warnings{{Setting, protocol.Say("brokers have no setting %s", key)}}
-	}
 	add(Setting, func(s protocol.SettingPreview) bool { return isSet && s.Unused != "" },
 		func(at string, s protocol.SettingPreview) *protocol.Phrase {
 			return protocol.Say("at %s, %s %s", at, key, s.Unused)

@@ -263,10 +263,19 @@ func (c *Checker) reordered(ctx context.Context, before, after Configs) Warnings
 		default: // The function compacted names the effect.
 			return failed
 		}
-		return Warnings{{Order, protocol.Join("", text, protocol.Say(
-			". New messages can overtake those with the same key that are not consumed yet"))}}
+		return Warnings{{Order, protocol.Join("", text, c.overtaking(ctx, cfg.TopicName))}}
 	}
 	return failed
+}
+
+// overtaking returns the sentence about what moved keys do to the order of a topic.
+func (c *Checker) overtaking(ctx context.Context, topic string) *protocol.Phrase {
+	unread, err := groupadmin.Unread(ctx, c.a, admin.Target{Cluster: c.target.Cluster}, topic)
+	maps.DeleteFunc(unread, func(_ protocol.MessageQueue, n int64) bool { return n == 0 })
+	if err == nil && len(unread) == 0 {
+		return protocol.Say(". It has no unread messages, so the order is kept unless producers send during the change")
+	}
+	return protocol.Say(". New messages can overtake those with the same key that are not consumed yet")
 }
 
 // judgeOrder asks a master what new settings do to the keys of a topic. Without an answer, the verdict is empty.

@@ -126,7 +126,7 @@ func KeyDependence(ctx context.Context, a *admin.Conn, t admin.Target, cfg *prot
 	if why := attr.DependsOnKeyPlaces(cfg, use); why != attr.KeysMayMove {
 		return why, nil
 	}
-	lists, err := groupLists(ctx, a, t, cfg.TopicName)
+	lists, err := groupLists(ctx, a, t, protocol.TopicGroupsHeader{Topic: cfg.TopicName})
 	if errors.Is(err, admin.ErrNoTopic) { // without a route, the topic has no consumers
 		err = nil
 	}

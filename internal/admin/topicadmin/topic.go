@@ -383,9 +383,18 @@ func TopicStats(ctx context.Context, a *admin.Conn, t admin.Target, topic string
 // TopicGroups returns the consumer groups of a topic, sorted: those that subscribe to it
 // now and those with progress in it. It fails if the user may not see all of them, so that no check overlooks a group.
 func TopicGroups(ctx context.Context, a *admin.Conn, t admin.Target, topic string) ([]string, error) {
-	lists, err := groupLists(ctx, a, t, topic)
+	return allGroups(ctx, a, t, protocol.TopicGroupsHeader{Topic: topic})
+}
+
+// AwaitedGroups is like TopicGroups, but also has the groups with deliver.to=all whose members have all departed.
+func AwaitedGroups(ctx context.Context, a *admin.Conn, t admin.Target, topic string) ([]string, error) {
+	return allGroups(ctx, a, t, protocol.TopicGroupsHeader{Topic: topic, Departed: true})
+}
+
+func allGroups(ctx context.Context, a *admin.Conn, t admin.Target, h protocol.TopicGroupsHeader) ([]string, error) {
+	lists, err := groupLists(ctx, a, t, h)
 	if err == nil && slices.ContainsFunc(lists, func(l *protocol.GroupList) bool { return l != nil && l.Incomplete }) {
-		err = hiddenGroups(topic)
+		err = hiddenGroups(h.Topic)
 	}
 	return groupsIn(lists), err
 }
@@ -410,7 +419,7 @@ func DepartedBacklogs(ctx context.Context, a *admin.Conn, b admin.Broker, topic 
 
 // VisibleTopicGroups is like TopicGroups, but leaves out the groups that the user may not see.
 func VisibleTopicGroups(ctx context.Context, a *admin.Conn, t admin.Target, topic string) ([]string, error) {
-	lists, err := groupLists(ctx, a, t, topic)
+	lists, err := groupLists(ctx, a, t, protocol.TopicGroupsHeader{Topic: topic})
 	return groupsIn(lists), err
 }
 
@@ -425,15 +434,14 @@ func groupsIn(lists []*protocol.GroupList) (groups []string) {
 }
 
 // groupLists returns the consumer groups of a topic at each broker, and nil for a broker that has failed.
-func groupLists(ctx context.Context, a *admin.Conn, t admin.Target, topic string) ([]*protocol.GroupList, error) {
+func groupLists(ctx context.Context, a *admin.Conn, t admin.Target, h protocol.TopicGroupsHeader) ([]*protocol.GroupList, error) {
+	topic := h.Topic
 	masters, err := a.MastersOfTopic(ctx, t, topic)
 	if err != nil {
 		return nil, err
 	}
 	return admin.Each("ask for the groups of topic "+topic, masters, func(b admin.Broker) (*protocol.GroupList, error) {
-		req := &remoting.Command{
-			Code: protocol.QueryTopicConsumeByWho, Header: header.Of(&protocol.TopicHeader{Topic: topic}),
-		}
+		req := &remoting.Command{Code: protocol.QueryTopicConsumeByWho, Header: header.Of(&h)}
 		return admin.Fetch[protocol.GroupList](ctx, a, b.Addr, req, "the groups of topic "+topic)
 	})
 }

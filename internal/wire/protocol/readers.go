@@ -55,7 +55,8 @@ type TopicMember struct {
 // TopicGroupsHeader is the header of QUERY_TOPIC_CONSUME_BY_WHO.
 type TopicGroupsHeader struct {
 	Topic string `header:"topic,required"`
-	// Departed is true if the response must have GroupList.Departed. Goddard only.
+	// Departed is true if the response must have GroupList.Departed, and must list the groups whose members have all
+	// departed. Goddard only.
 	Departed bool `header:"goddardDeparted,omitempty"`
 }
 

@@ -28,6 +28,9 @@ type ConsumeStatsHeader struct {
 	// MaxLight, if positive, is the number of light message queues above which Goddard returns only their sum, as
 	// AllLightQueues.
 	MaxLight int32 `header:"maxLight,omitempty"`
+	// Stored asks for the progress that is stored, whichever clients are connected. Departed members count then, and so do
+	// topics to which no member subscribes. Goddard only.
+	Stored bool `header:"goddardStored,omitempty"`
 }
 
 // ConsumeStats is the response to GET_CONSUME_STATS (208).

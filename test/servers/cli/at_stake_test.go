@@ -8,9 +8,12 @@ package cli_test
 import (
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 )
 
@@ -53,6 +56,65 @@ func TestRemovalsCountWhatIsKeptOrWaits(t *testing.T) {
 	} {
 		s.run(t, c, "")
 	}
+}
+
+func TestPlansCountWhatWaitsForDepartedMembers(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s := startSolo(t)
+		s.do("topic create orders -q 1")
+		s.do("group create caches -a deliver.to=all")
+		slow := s.popper("caches", client.Instance("slow"), client.ClientIP("10.7.2.1")).gets("")
+		fast := s.popper("caches", client.Instance("fast"), client.ClientIP("10.7.2.2")).gets("")
+		s.do("produce orders a b")
+		slow.gets("a b").acks()
+		s.do("produce orders c d e")
+		fast.gets("a b c d e").acks()
+		for _, leaving := range []*popper{slow, fast} {
+			s.must(leaving.c.Close())
+			time.Sleep(15 * time.Second)
+			if leaving == slow {
+				fast.gets("")
+				s.says("offset reset caches orders --to earliest --dry-run -o json", exitOK, `"again":5`)
+			}
+			s.says("topic delete orders", exitFailed, "group caches loses 3 unread messages")
+			s.says("topic purge orders", exitFailed, "group caches loses 3 unread messages")
+			s.says("group delete caches", exitFailed, "loses 3 unread messages")
+			s.says("offset reset caches orders --to latest", exitFailed, "group caches skips 3 unread messages")
+		}
+		s.says("offset delete caches orders", exitFailed, "loses 3 unread messages")
+		s.do("offset reset caches orders --to latest --yes")
+		s.says("topic delete orders", exitOK, "deleted")
+	})
+}
+
+func TestPlansCountATopicToWhichNoMemberSubscribes(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s := startSolo(t)
+		s.do("topic create orders old -q 1")
+		s.do("group create billing")
+		s.do("produce old a b")
+		s.do("offset reset billing old --to earliest --yes")
+		s.popper("billing").gets("")
+		s.says("topic delete old", exitFailed, "group billing loses 2 unread messages")
+		s.says("group delete billing", exitFailed, "loses 2 unread messages")
+	})
+}
+
+func TestPlanOfASettingAsksTheNamedSlave(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, testcluster.Config{Slaves: 1})
+	must(t, c, "", "topic", "create", "orders", "-q", "1")
+	must(t, c, "", "group", "create", "billing")
+	must(t, c, "", "produce", "orders", "a", "b")
+	must(t, c, "", "offset", "reset", "billing", "orders", "--to", "earliest", "--yes")
+	const loss = "group billing loses 2 unread messages"
+	set := "config set fileReservedTime=0 --broker " + c.Slaves[0].Addr
+	testrun.Eventually(t, "the plan shows the loss at the slave", func() bool {
+		out := run(t, c, "", strings.Fields(set+" --dry-run -o json")...).out
+		return strings.Contains(out, `"needsConfirmation":true`) && strings.Contains(out, loss)
+	})
+	invocation{"no consent", set, exitFailed, "", loss}.run(t, c, "")
+	invocation{"consent", set + " --force", exitOK, ".*was 72.*", ""}.run(t, c, "")
 }
 
 func TestApplyKeepsWhatAnOldFileLeavesOut(t *testing.T) {
@@ -124,7 +186,8 @@ func TestSettingsThatCutClientsOff(t *testing.T) {
 	for _, s := range []invocation{
 		{"no sends at all", "config set brokerPermission=4", exitFailed, "", closed},
 		{"no deliveries", "config set brokerPermission=2 -b broker-a", exitFailed, "", "consumers get no more messages from broker-a"},
-		{"a master as a slave", "config set brokerRole=SLAVE brokerId=1 -b broker-a", exitFailed, "", "sends fail at broker-a"},
+		{"a master as a slave", "config set brokerRole=SLAVE brokerId=1 -b broker-a", exitFailed, "", "brokerId cannot be changed by a request"},
+		{"a mapped port", "config set listenPort=20911 -b broker-a --dry-run", exitOK, ".*announces another address.*", "dry run"},
 		{"a late start", "config set startAcceptSendRequestTimeStamp=99999999999999", exitFailed, "", "sends fail at broker-a, broker-b"},
 		{"an address", "config set brokerIP1=192.0.2.1 -b broker-a", exitFailed, "", "announces another address"},
 		{"one address for all", "config set mappedHost=localhost --force", exitFailed, "", "the address of one broker"},
@@ -132,8 +195,11 @@ func TestSettingsThatCutClientsOff(t *testing.T) {
 		{"a restart", "config set defaultTopicQueueNums=3 --dry-run", exitOK, ".*after a restart of broker-a, broker-b.*", "dry run"},
 		{"JSON", "config set brokerPermission=4 --dry-run -o json", exitOK, `\{"dryRun":true,"plan":.*"kind":"outage".*`, "dry run"},
 		{"the same time", "config set fileReservedTime=72 --dry-run", exitOK, ".*counts as chosen.*", "dry run"},
-		{"a typo", "config set fileReservedTim=3 --dry-run", exitOK, ".*brokers have no setting fileReservedTim.*", "dry run"},
-		{"a fixed setting", "config set mappedFileSizeCommitLog=1048576 --dry-run", exitOK, ".*cannot be changed by a request.*", "dry run"},
+		{"a typo", "config set fileReservedTim=3 --dry-run", exitFailed, "", "does not exist: did you mean fileReservedTime?"},
+		{"a typo in an unset", "config unset nosuch --dry-run", exitFailed, "", "nosuch: the setting does not exist"},
+		{"an unknown broker", "config set fileReservedTime=96 -b broker-z --dry-run", exitFailed, "", "broker-z"},
+		{"a needed value", "config unset brokerRole --dry-run", exitFailed, "", "cannot be unset"},
+		{"a fixed setting", "config set mappedFileSizeCommitLog=1048576 --dry-run", exitFailed, "", "cannot be changed by a request"},
 		{"an idle deadline", "config set fileReservedTime=7d unreadReservedTime=14d --dry-run", exitOK, ".*unreadReservedTime has no effect.*", "dry run"},
 		{"a drain", "config set brokerPermission=4 -b broker-a", exitOK, ".*", "producers no longer send to broker-a"},
 		{"the last open group", "config set brokerPermission=4 -b broker-b", exitFailed, "", closed},

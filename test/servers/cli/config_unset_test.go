@@ -21,6 +21,6 @@ func TestConfigUnset(t *testing.T) {
 		{"with a value", "config unset maxMessageSize=1", nil, "without a value"},
 		{"misspelt", "config unset maxMesageSize", nil, "did you mean maxMessageSize"},
 		{"the role", "config unset brokerRole", nil, "cannot be unset"},
-		{"a fixed setting", "config unset brokerConfigPath", nil, "black list"},
+		{"a fixed setting", "config unset brokerConfigPath", nil, "cannot be changed by a request"},
 	})
 }

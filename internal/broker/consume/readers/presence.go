@@ -79,7 +79,7 @@ func (l *List) Overtaken(group string, s Span) bool {
 		pulled, _ := l.Offsets.Pulled(q.Topic, r.Name, q.QueueID)
 		return known && max(next, pulled) < first
 	}
-	if members := slices.DeleteFunc(l.Members(group, q.Topic), Reader.Expired); len(members) > 0 {
+	if members := l.awaited(group, q.Topic); len(members) > 0 {
 		return !slices.ContainsFunc(members, func(r Reader) bool { return !behind(r) })
 	}
 	return behind(Reader{Name: group})

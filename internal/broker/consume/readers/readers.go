@@ -11,6 +11,7 @@
 package readers
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/broadcast"
@@ -103,6 +104,15 @@ func (l *List) GroupsWithOffsets(topic string) (groups []string) {
 	return sorted(groups)
 }
 
+// AwaitedGroups returns GroupsOf, and also the groups in which messages wait only for departed members.
+func (l *List) AwaitedGroups(topic string) []string {
+	groups := l.GroupsOf(topic)
+	for _, r := range slices.DeleteFunc(l.Of(topic), Reader.Expired) {
+		groups = append(groups, r.Group)
+	}
+	return sorted(groups)
+}
+
 // GroupsOf returns all groups that consume a topic, sorted. Besides GroupsWithOffsets, these are their active lanes,
 // lite groups, and groups whose clients subscribe to the topic.
 func (l *List) GroupsOf(name string) []string {
@@ -135,8 +145,8 @@ func activeLanes(f *split.Family) (names []string) {
 }
 
 // ImpliedTopics returns the topics that a group reads even without offsets of its own. An active lane reads the topics
-// of its base, and a broadcasting group those of its members.
-func (l *List) ImpliedTopics(group string) (topics []string) {
+// of its base, and a broadcasting group those of its members. With departed, all members count that have not expired.
+func (l *List) ImpliedTopics(group string, departed bool) (topics []string) {
 	p := l.parts.Load()
 	if f, lane := p.Divider.Of(group); lane != nil && lane.Active() {
 		return slices.DeleteFunc(l.Offsets.TopicsOf(f.Base), func(name string) bool { return !split.Divides(name) })
@@ -146,7 +156,17 @@ func (l *List) ImpliedTopics(group string) (topics []string) {
 			topics = append(topics, l.Offsets.TopicsOf(part.Name)...)
 		}
 	}
-	return slices.DeleteFunc(sorted(topics), func(name string) bool { return !l.MemberReads(group, name) })
+	return slices.DeleteFunc(sorted(topics), func(name string) bool {
+		if departed {
+			return len(l.awaited(group, name)) == 0
+		}
+		return !l.MemberReads(group, name)
+	})
+}
+
+// awaited returns the members for which the messages of a topic wait.
+func (l *List) awaited(group, topic string) []Reader {
+	return slices.DeleteFunc(l.Members(group, topic), Reader.Expired)
 }
 
 // MemberReads reports whether a broadcasting group has a member that counts in a topic.
@@ -172,6 +192,21 @@ func (l *List) Slowest(group, topic string, queue int32) string {
 		return p.Broadcasts.Slowest(group, topic, queue)
 	}
 	return group
+}
+
+// SlowestAwaited is like Slowest, but counts all members that have not expired.
+func (l *List) SlowestAwaited(group, topic string, queue int32) string {
+	members := l.awaited(group, topic)
+	if len(members) == 0 {
+		return group
+	}
+	next := func(r Reader) int64 {
+		if offset, ok := l.Offsets.Query(topic, r.Name, queue); ok {
+			return offset
+		}
+		return 0
+	}
+	return slices.MinFunc(members, func(a, b Reader) int { return cmp.Compare(next(a), next(b)) }).Name
 }
 
 // Next returns the first offset of a queue that a group has not finished, or false if it has no offset there.

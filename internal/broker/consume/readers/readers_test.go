@@ -238,7 +238,7 @@ func TestQuestionsAboutAGroup(t *testing.T) {
 		p.Commit("orders", "billing", 2)
 		p.Want("the next offset", next(p, "billing", 0), "2 true")
 		p.Want("the next offset of an unread queue", strings.Fields(next(p, "billing", 1))[1], "false")
-		p.Want("implied topics", p.Readers.ImpliedTopics("billing"), "[]")
+		p.Want("implied topics", p.Readers.ImpliedTopics("billing", false), "[]")
 		p.Want("unread messages", p.Readers.Unread(p.Topics.Get("orders"))["billing"].Messages(), "6")
 	})
 	withOrders(t, "the slowest member that counts stands for its group", func(p *parts) {
@@ -249,7 +249,7 @@ func TestQuestionsAboutAGroup(t *testing.T) {
 		p.Enroll("orders", "cache", "two", 4, 2)
 		p.Want("queue 0", next(p, "cache", 0), "1 true")
 		p.Want("queue 1", next(p, "cache", 1), "2 true")
-		p.Want("implied topics", p.Readers.ImpliedTopics("cache"), "[orders]")
+		p.Want("implied topics", p.Readers.ImpliedTopics("cache", false), "[orders]")
 	})
 	withOrders(t, "a topic that this broker lacks", func(p *parts) {
 		p.Join(group.Membership{Group: "billing"}, "app", "missing", "*")
@@ -268,8 +268,8 @@ func TestQuestionsAboutAGroup(t *testing.T) {
 		p.AddLane("billing", "idle", false, 0)
 		p.Enroll("orders", "cache", "one", 0)
 		p.DeleteGroup("idle")
-		p.Want("the topics of the active lane", p.Readers.ImpliedTopics("canary"), "[orders]")
-		p.Want("the topics of the other lane", p.Readers.ImpliedTopics("idle"), "[]")
+		p.Want("the topics of the active lane", p.Readers.ImpliedTopics("canary", false), "[orders]")
+		p.Want("the topics of the other lane", p.Readers.ImpliedTopics("idle", false), "[]")
 		p.Want("deleted lanes", p.Readers.DeletedLanes(), "[idle]")
 	})
 	withOrders(t, "retention asks before the list is connected", func(p *parts) {

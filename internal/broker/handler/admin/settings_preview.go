@@ -6,6 +6,7 @@
 package admin
 
 import (
+	"errors"
 	"maps"
 	"slices"
 
@@ -62,14 +63,25 @@ func (h *SettingsHandler) Preview(x *remoting.Exchange) (*remoting.Command, erro
 		if _, known := old[key]; !known {
 			continue
 		}
-		refusal := CheckSetting(h.Config, key)
+		value, set := q.Set[key]
+		changed := key
+		if set {
+			changed = running.Identity.AsMapped(config.Property{Key: key, Value: value}).Key
+		}
+		refusal := CheckSetting(h.Config, changed)
 		if refusal != nil {
 			unused[key] = "cannot be changed by a request: change it in the configuration file"
+		}
+		unset := slices.Contains(q.Unset, key)
+		if err, ok := errors.AsType[*protocol.Error](checkUnsettable(key)); ok && unset {
+			invalid[key] = err.Remark
+		} else if refusal != nil && (set || unset) {
+			invalid[key] = key + " " + unused[key]
 		}
 		_, isShared := shared[key]
 		stored := running.Identity.AsMapped(config.Property{Key: key}).Key
 		var needs protocol.Consent
-		if _, set := q.Set[key]; set && running.Loss.Refuse && isUndone(key, next[key], pinned[key]) {
+		if set && running.Loss.Refuse && isUndone(key, next[key], pinned[key]) {
 			needs = protocol.ConsentLoss
 		}
 		preview.Settings[key] = protocol.SettingPreview{

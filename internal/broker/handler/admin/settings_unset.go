@@ -77,16 +77,24 @@ func unsetRequest(x *remoting.Exchange, keys []string, remaining map[string]stri
 	return r
 }
 
+// checkUnsettable returns an error if a setting must keep a value.
+func checkUnsettable(key string) error {
+	// A broker with namespaces gives the cluster that value again as soon as the cluster has none.
+	if !metasync.MayUnset(key) || key == namespace.Setting {
+		return protocol.Errorf(protocol.InvalidParameter,
+			"%s cannot be unset, because other servers depend on it: use 'goddard config set'", key)
+	}
+	return nil
+}
+
 // checkUnset returns an error unless the request could also set the settings to their original values.
 func (h *SettingsHandler) checkUnset(x *remoting.Exchange, keys []string) error {
 	for _, key := range keys {
 		if _, known := config.Get(h.Config.Load(), key); !known {
 			return protocol.Errorf(protocol.InvalidParameter, "brokers have no setting %.100q", key)
 		}
-		// A broker with namespaces gives the cluster that value again as soon as the cluster has none.
-		if !metasync.MayUnset(key) || key == namespace.Setting {
-			return protocol.Errorf(protocol.InvalidParameter,
-				"%s cannot be unset, because other servers depend on it: use 'goddard config set'", key)
+		if err := checkUnsettable(key); err != nil {
+			return err
 		}
 	}
 	original, err := h.Sharing.Settings.Original(keys)

@@ -96,6 +96,10 @@ func (h *StatsHandler) Consume(x *remoting.Exchange) (*remoting.Command, error) 
 	if err := header.Decode(x.Request.Fields, &req); err != nil {
 		return nil, err
 	}
+	if req.Stored {
+		h = new(*h)
+		h.Progress = h.Progress.Stored()
+	}
 	names := strings.SplitSeq(req.TopicList, ";")
 	switch {
 	case strings.Trim(req.TopicList, ";") != "":

@@ -127,6 +127,7 @@ func (h *MembersHandler) GroupsOfTopic(x *remoting.Exchange) (*remoting.Command,
 	groups := h.View.GroupsOf(req.Topic)
 	var departed []protocol.DepartedBacklog
 	if t := h.View.Topics.Get(req.Topic); t != nil && req.Departed {
+		groups = h.View.Readers.AwaitedGroups(req.Topic)
 		departed = h.View.Readers.Departed(t)
 	}
 	count := len(groups) + len(departed)

@@ -63,6 +63,16 @@ type View struct {
 	SkipRemoved func(topic string, queueID int32, offset int64) int64
 	// MemberLabel returns the name that a member of a group with deliver.to=all has in its retries.
 	MemberLabel func(name string) string
+
+	stored bool // See Stored.
+}
+
+// Stored returns a view of the progress that does not depend on which clients are connected, like readers.List.Unread.
+// It shows what a change can lose, which is more than the lag.
+func (v *View) Stored() *View {
+	stored := *v
+	stored.stored = true
+	return &stored
 }
 
 // IsLite reports whether a group consumes the lite topics of a topic.
@@ -103,7 +113,7 @@ func (v *View) HasOrderlyGroup(topic string) bool {
 //
 // A lane also has the topics of its base, whose messages it may keep although its members do not read them.
 func (v *View) Subscribes(group, topic string) bool {
-	if v.clientsSubscribe(group, topic) || v.Readers.MemberReads(group, topic) {
+	if v.stored || v.clientsSubscribe(group, topic) || v.Readers.MemberReads(group, topic) {
 		return true
 	}
 	family, lane := v.Divider.Of(group)
@@ -127,7 +137,7 @@ func (v *View) TopicsOf(group string, unstarted bool) []string {
 	if g := v.Groups.Get(group); g != nil && g.LiteParent() != "" {
 		names = append(v.Offsets.TopicsWithout(group, g.LiteParent()), g.LiteParent())
 	} else {
-		names = append(v.Offsets.TopicsOf(group), v.Readers.ImpliedTopics(group)...)
+		names = append(v.Offsets.TopicsOf(group), v.Readers.ImpliedTopics(group, v.stored)...)
 	}
 	if unstarted {
 		names = append(names, v.awaited(group)...)
@@ -206,7 +216,11 @@ func (q Queue) Wire() protocol.OffsetWrapper {
 // Queue returns the progress of a group in a queue. It does not read the disk. With deliver.to=all, the result is the
 // progress of the slowest member.
 func (v *View) Queue(group, topic string, id int32) Queue {
-	group = v.Readers.Slowest(group, topic, id)
+	if v.stored {
+		group = v.Readers.SlowestAwaited(group, topic, id)
+	} else {
+		group = v.Readers.Slowest(group, topic, id)
+	}
 	committed, _ := v.Offsets.Query(topic, group, id)
 	pulled, _ := v.Offsets.Pulled(topic, group, id)
 	popped, pops := v.Pop.Progress(group, topic, id)
