@@ -206,6 +206,7 @@ func TestDialogsOfASettingThatStopsSends(t *testing.T) {
 	b.set("value", "4")
 	b.press("dialog[open] [type=submit]", "")
 	b.plans("accepts no messages")
+	b.typeName("brokerPermission")
 	b.save()
 	b.find(".changed", "4")
 
