@@ -109,7 +109,7 @@ func (r *release) restore(backups string) {
 func TestUpgradeFromTheLastRelease(t *testing.T) {
 	r := newRelease(t, "released")
 	r.step("install the last release")
-	r.run(commonValues, "helm install mq "+os.Getenv("E2E_RELEASE_CHART")+" --values -")
+	r.run(commonValues, "helm install mq "+os.Getenv("E2E_RELEASE_CHART")+" --values - --set auth=false")
 	r.awaitRollout()
 	r.awaitReplicas(3)
 	r.goddard("topic create " + topic)
