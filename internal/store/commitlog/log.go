@@ -269,15 +269,15 @@ func (l *Log) fail(err error) {
 		l.cfg.Logger.Error("commit log refuses messages until restart: a write or sync failed, and it is not known "+
 			"what the disk has", "err", err)
 	}
-	err = fmt.Errorf("%w: %w", errBroken, err)
+	refusal := fmt.Errorf("%w: %w", errBroken, err)
 	l.mu.Lock()
 	if l.refusal == nil || errors.Is(l.refusal, ErrSuspended) {
-		l.refusal = err
+		l.refusal = refusal
 	}
 	late := l.takePendingLocked()
 	l.mu.Unlock()
 	if late != nil {
-		l.notifyWaiters(late, ServiceNotAvailable, err)
+		l.notifyWaiters(late, ServiceNotAvailable, refusal)
 	}
 }
 
