@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 func TestOutcomesAreRecorded(t *testing.T) {
@@ -23,8 +25,11 @@ func TestOutcomesAreRecorded(t *testing.T) {
 	} {
 		g.do(line)
 	}
-	// The plan would catch an invalid value, so the test takes a setting that only the broker refuses.
-	g.expect(g.admin, "config set mappedFileSizeCommitLog=1048576", false, "mappedFileSizeCommitLog")
+	// The plan of a command would catch this change, and the broker would have nothing to refuse.
+	change := &remoting.Command{Code: protocol.UpdateBrokerConfig, Body: []byte("mappedFileSizeCommitLog=1048576")}
+	if resp := dialAs(t, g.says["broker"], g.admin).call(change); resp.Code == protocol.Success {
+		t.Fatal("the broker changes the size of its log files")
+	}
 	if status := g.http("admin", g.password(), "/topics", `{"name":"returns"}`); status != http.StatusOK {
 		t.Fatalf("the console creates no topic: status %d", status)
 	}
