@@ -12,6 +12,8 @@ import (
 
 func TestClaimedPortsAreFreeWhileProcessesStart(t *testing.T) {
 	t.Parallel()
+	// Before its first process, Go on Linux tries a fork that ignores syscall.ForkLock. On macOS it does not.
+	_ = exec.Command("true").Run()
 	var starters sync.WaitGroup
 	t.Cleanup(starters.Wait)
 	for range 2 {
