@@ -4,8 +4,11 @@
 package remoting
 
 import (
+	"bytes"
+	"encoding/binary"
 	"errors"
 	"io"
+	"net"
 	"runtime"
 	"strings"
 	"syscall"
@@ -60,6 +63,35 @@ func TestStalledPeersAreClosed(t *testing.T) {
 			}
 			testrun.Eventually(t, "all memory is back", func() bool { return memory.Snapshot().Used == 0 })
 		})
+	}
+}
+
+func TestPeerThatStopsReadingHoldsOnlyTheRest(t *testing.T) {
+	t.Parallel()
+	body := make([]byte, 15<<20)
+	for i := range body {
+		body[i] = byte(i % 251)
+	}
+	memory := budget.WithCapacity(64 << 20)
+	large := handlerFunc(func(x *Exchange) { x.ReplyTo().Send(&Command{Body: body}) })
+	addr, _ := serve(t, large, func(c *Config) { c.Memory = memory })
+	p := dial(t, addr)
+	if err := p.Conn.(*net.TCPConn).SetReadBuffer(256 << 10); err != nil {
+		t.Fatal(err)
+	}
+	p.send(request(t, 1, 1, Binary, ""))
+	frame := make([]byte, 9<<20)
+	if _, err := io.ReadFull(p.Conn, frame); err != nil {
+		t.Fatal(err)
+	}
+	testrun.Eventually(t, "the written part is freed", func() bool { return memory.Snapshot().Used < 11<<20 })
+
+	rest := make([]byte, 4+int(binary.BigEndian.Uint32(frame))-len(frame))
+	if _, err := io.ReadFull(p.Conn, rest); err != nil {
+		t.Fatal(err)
+	}
+	if !bytes.HasSuffix(append(frame, rest...), body) {
+		t.Error("the response has changed")
 	}
 }
 

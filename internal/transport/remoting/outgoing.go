@@ -81,6 +81,7 @@ func (o *outgoing) init(c *Conn, nc net.Conn, raw syscall.RawConn) {
 				return true
 			}
 			if again {
+				o.shrinkCurrent()
 				return false
 			}
 		}
@@ -242,7 +243,7 @@ func (o *outgoing) send(body []byte) {
 			return
 		}
 		left := len(o.cur.head) + len(o.cur.body)
-		if left > 0 {
+		if len(o.cur.body) > 0 {
 			o.copyRest()
 		}
 		o.mu.Lock()
@@ -305,12 +306,23 @@ func (o *outgoing) nextLocked(body []byte) {
 	o.enc.b, o.blk = nil, nil
 }
 
-// copyRest copies the unwritten part of the caller's body.
-func (o *outgoing) copyRest() {
+// shrinkCurrent is called before the writer waits for the peer. It frees a large block of which the socket has taken half,
+// because a peer that stops reading would otherwise hold these bytes twice.
+func (o *outgoing) shrinkCurrent() {
 	t := &o.cur
-	if len(t.body) == 0 {
+	if t.blk == nil || len(t.blk.mem) <= largestPooled || len(t.head) > len(t.blk.mem)/2 {
 		return
 	}
+	o.copyRest()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.conn.memory.writing = len(t.blk.mem)
+	o.countLocked(false)
+}
+
+// copyRest copies the unwritten part of the current write, with the caller's body, into a new block.
+func (o *outgoing) copyRest() {
+	t := &o.cur
 	blk := borrow(len(t.head) + len(t.body))
 	n := copy(blk.mem, t.head)
 	n += copy(blk.mem[n:], t.body)
@@ -383,6 +395,7 @@ func (o *outgoing) writeCurrent() error {
 			n, err = stream.Write(o.cur.head[:min(len(o.cur.head), minReadBytes)])
 			o.wrote(n)
 		case o.cur.encrypted > 0:
+			o.shrinkCurrent()
 			err = o.flushEncrypted()
 		default:
 			err = o.sendEncrypted()

@@ -169,8 +169,7 @@ func TestPeersThatStopReadingHoldLittle(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			// A peer may fill half of it. While the kernel copies that block, up to 4 MiB of its buffer count too.
-			memory := budget.WithCapacity(16 << 20)
+			memory := budget.WithCapacity(8 << 20)
 			cfg := testConfig(t, func(c *broker.Config) { c.Store.LogFileBytes = 32 << 20 })
 			r := limited{startWith(t, cfg, func(d *broker.Deps) { d.Memory, d.Slaves = memory, testport.Listen(t) }), memory}
 			offer(r)
