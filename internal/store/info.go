@@ -62,6 +62,9 @@ func (s *Store) Released() int64 { return s.log.Delivered() }
 // LogRange returns the start of the log and its end, physical offsets. They are equal if the log is empty.
 func (s *Store) LogRange() (begin, end int64) { return s.log.Min(), s.log.Max() }
 
+// WholeFrom returns the physical offset at which a crash before this start can have cut off readable messages, or 0.
+func (s *Store) WholeFrom() int64 { return s.wholeFrom }
+
 // WriteElapsed returns how long the current write to the log has taken so far, or 0 if there is none. It does not block.
 func (s *Store) WriteElapsed() time.Duration { return s.log.WriteElapsed() }
 

@@ -65,6 +65,7 @@ type Store struct {
 	refusal        *refusal
 	queueSums      *blocksum.Dir // holds the checksums of the consume queues
 	mayLackTail    bool          // see Info.MayLackTail
+	wholeFrom      int64         // see Store.WholeFrom
 	repairs        atomic.Int64  // counts the repairs of the log, the consume queues and the key index
 
 	cfg      *vsync.Pointer[Config] // holds the current settings; appender and the other parts share this pointer
@@ -235,6 +236,9 @@ func (s *Store) open(ctx context.Context) error {
 		return err
 	}
 	s.mayLackTail = r.crashed && !r.mark.SyncsFirst && !s.deps.SameBoot
+	if s.mayLackTail {
+		s.wholeFrom = logEnd
+	}
 	if err := s.cleaner.Begin(end); err != nil {
 		return err
 	}

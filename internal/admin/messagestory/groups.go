@@ -117,7 +117,7 @@ func describeReader(c *Copy, r *protocol.MessageReader) Step {
 			step.Text = say("Given to group %s instead of %s.", r.Side, who)
 		}
 	case r.MayHaveFailed:
-		step.Kind, step.Text = Passed, say("The progress of %s is past it. Brokers cannot tell whether it succeeded, because retries and dead letters of that time have been removed.", who)
+		step.Kind, step.Text = Passed, say("The progress of %s is past it. Brokers cannot tell whether it succeeded, because retries and dead letters of that time may be gone.", who)
 	case r.Status == protocol.StatusAcknowledged:
 		step.Kind, step.Text = Acked, say("Consumed and acknowledged by %s.", who)
 	case r.Status == protocol.StatusPassed:

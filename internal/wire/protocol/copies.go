@@ -146,7 +146,7 @@ type MessageReader struct {
 	AfterStart bool `json:"afterStart,omitempty"`
 	// BeforeStart is true if SkippedAt is the time at which the group has first started after the message.
 	BeforeStart bool `json:"beforeStart,omitempty"`
-	// MayHaveFailed is true if a retry or dead letter of the message would be gone by now. Status is then StatusPassed.
+	// MayHaveFailed is true if a retry or dead letter of the message may be gone by now. Status is then StatusPassed.
 	MayHaveFailed bool `json:"mayHaveFailed,omitempty"`
 }
 

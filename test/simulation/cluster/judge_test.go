@@ -69,9 +69,6 @@ const tracedMessages = 6
 func (w *world) judgeTraces() {
 	var chosen []*message
 	w.model.each(func(m *message) {
-		if m.excused == ruleUnsynced { // The power cut can have taken the retry of a failed attempt, and so its only sign.
-			return
-		}
 		if !m.acked.IsZero() && slices.ContainsFunc(m.topic.groups, func(g *group) bool { return g.neverHandled(m) }) {
 			chosen = append(chosen, m)
 		}

@@ -138,15 +138,19 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// openStore opens an empty store on a simulated disk. The test must run in virtual time.
-func openStore(t *testing.T) *store.Store {
+func storeConfig() store.Config {
 	cfg := store.DefaultConfig()
 	cfg.Root = "/data"
 	cfg.LogFileBytes, cfg.QueueFileBytes = 1<<20, 20*1000
 	cfg.Files.TailBytes, cfg.Files.AheadBytes = 1<<20, 64<<10
 	cfg.Index.Enable = false
+	return cfg
+}
+
+// openStore opens an empty store on a simulated disk. The test must run in virtual time.
+func openStore(t *testing.T) *store.Store {
 	deps := store.Deps{FS: faultfs.NewDisk(), Logger: slog.New(slog.DiscardHandler), State: store.NoState{}}
-	st, err := store.Open(t.Context(), cfg, deps)
+	st, err := store.Open(t.Context(), storeConfig(), deps)
 	must(t, err)
 	t.Cleanup(func() { must(t, st.Close()) })
 	return st

@@ -67,6 +67,7 @@ func (v *View) ReadersOf(c *protocol.MessageCopy, r *message.Record) (list []pro
 // made of a topic. A group also finishes a message by failing, so only their absence shows a success.
 func (v *View) copiesKeptFrom(group, topic string) int64 {
 	from, _ := v.Store.LogRange()
+	from = max(from, v.Store.WholeFrom())
 	for _, name := range []string{
 		protocol.DeadLetterTopic(group), protocol.RetryTopic(group),
 		protocol.RetriedV1.Topic(group, topic), protocol.RetriedV2.Topic(group, topic),

@@ -33,6 +33,7 @@ import (
 // Store is the part of store.Store that a View reads.
 type Store interface {
 	LogRange() (begin, end int64)
+	WholeFrom() int64
 	HiddenInQueue(topic string, queueID int32) int64
 	QueueRange(topic string, queueID int32) (first, end int64)
 	TimeOf(topic string, queueID int32, offset int64) int64
