@@ -25,7 +25,8 @@ func TestOutcomesAreRecorded(t *testing.T) {
 	} {
 		g.do(line)
 	}
-	// The plan of a command would catch this change, and the broker would have nothing to refuse.
+	g.expect(g.admin, "config set mappedFileSizeCommitLog=1048576", false, "mappedFileSizeCommitLog")
+	// The command's plan has refused that, so only a direct request reaches the broker and its audit log.
 	change := &remoting.Command{Code: protocol.UpdateBrokerConfig, Body: []byte("mappedFileSizeCommitLog=1048576")}
 	if resp := dialAs(t, g.says["broker"], g.admin).call(change); resp.Code == protocol.Success {
 		t.Fatal("the broker changes the size of its log files")
