@@ -23,6 +23,7 @@ func TestRetryOfLiteGroupBecomesDeadLetter(t *testing.T) {
 	r.send("b")
 	r.finish(r.receives("b"))
 	r.hasStatus("a", "dead-letter")
+	r.shows("dlq list G", `\b1 dead letter`) // The new dead-letter topic gets its route a moment later.
 	r.run("dlq resend G --all --to-topic")
 	r.receives("a")
 }
