@@ -24,6 +24,7 @@ type conn struct {
 	incoming         []packet
 	deadline         time.Time
 	closed, timedOut bool
+	dialed           bool // this end has opened the connection
 	discardsUnsent   bool // see SetLinger
 
 	writing       vsync.Mutex // held during a Write; locked before the network

@@ -16,7 +16,7 @@
 //   - A process, with Machine.Kill, Machine.LosePower and Machine.ExhaustDescriptors.
 //   - A disk, with the methods Delay, Fill, FailReads and FailWrites of Machine.Disk.
 //   - A clock, with the method Set of Machine.Wall.
-//   - The network, with the methods Cut, Slow, SetName and SetLookupTime of the Site.
+//   - The network, with the methods Cut, Flap, Slow, SetName and SetLookupTime of the Site. A slow Link can lose packets.
 //   - The object store, with ObjectStore.SetFailing.
 //
 // This package imports only low-level packages such as environ. So the tests of the broker, the name server and all

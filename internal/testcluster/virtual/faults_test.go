@@ -68,6 +68,80 @@ func TestConnectionsShareASlowLink(t *testing.T) {
 	})
 }
 
+// transit returns the time that one byte takes from one end of a connection to the other.
+func transit(from, to net.Conn) time.Duration {
+	began := time.Now()
+	orPanic(from.Write([]byte{1}))
+	orPanic(to.Read(make([]byte, 1)))
+	return time.Since(began)
+}
+
+func TestLostPacketsArriveLateAndInOrder(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		site := NewSite()
+		near, far := connected(t, site, hostB)
+		site.Slow(Between(hostA, hostB), Link{Loss: 0.2})
+		counts := map[time.Duration]int{} // The key is the time that retransmissions have added.
+		for range 1000 {
+			counts[transit(near, far)-Latency]++
+		}
+		for added, want := range map[time.Duration]int{0: 800, firstRetransmission: 160, 3 * firstRetransmission: 32} {
+			if got := counts[added]; got < want*2/3 || got > want*4/3 {
+				t.Errorf("%d packets are %s late, want about %d", got, added, want)
+			}
+		}
+
+		const text = "a lost packet holds back the packets behind it"
+		for _, b := range []byte(text) {
+			orPanic(far.Write([]byte{b}))
+		}
+		got := make([]byte, len(text))
+		orPanic(io.ReadFull(near, got))
+		if string(got) != text {
+			t.Errorf("the peer reads %q", got)
+		}
+
+		began := time.Now()
+		for range 100 {
+			connected(t, site, hostB)
+		}
+		if took := time.Since(began); took < 30*time.Second || took > 90*time.Second {
+			t.Errorf("100 handshakes take %s, want about 56 s", took)
+		}
+	})
+}
+
+func TestLinkFlaps(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		site := NewSite()
+		near, far := connected(t, site, hostB)
+		stop := site.Flap(Between(hostB, hostA), 2*time.Second, 3*time.Second)
+		synctest.Wait()
+		takes(t, "a packet in the first cut", 2*time.Second, func() { transit(near, far) })
+		takes(t, "a packet between two cuts", Latency, func() { transit(near, far) })
+		time.Sleep(4 * time.Second)
+		takes(t, "a packet in the second cut", time.Second, func() { transit(far, near) })
+		time.Sleep(4 * time.Second)
+		stop()
+		takes(t, "a packet after the end", Latency, func() { transit(near, far) })
+	})
+}
+
+func TestOpenConnectionsAreCounted(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		site := NewSite()
+		connected(t, site, hostB)
+		_, far := connected(t, site, hostB)
+		_ = far.Close()
+		if a, b := site.Connections(From(hostA)), site.Connections(From(hostB)); a != 1 || b != 0 {
+			t.Errorf("the hosts have dialed %d and %d open connections, want 1 and 0", a, b)
+		}
+	})
+}
+
 func TestNamesResolveLate(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

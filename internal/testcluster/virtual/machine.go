@@ -97,3 +97,8 @@ func From(host string) Route { return func(from, _ string) bool { return from ==
 func Around(host string) Route {
 	return func(from, to string) bool { return from == host || to == host }
 }
+
+// Between returns the route of the packets between two hosts, in both directions.
+func Between(a, b string) Route {
+	return func(from, to string) bool { return (from == a && to == b) || (from == b && to == a) }
+}

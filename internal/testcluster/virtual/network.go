@@ -4,10 +4,13 @@
 package virtual
 
 import (
+	"context"
 	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/sleep"
 )
 
 const (
@@ -53,6 +56,37 @@ func (n *Network) Cut(drops Route) (heal func()) {
 			notify(c.wake)
 		}
 	}
+}
+
+// Flap cuts a route for the time down, heals it for the time up, and repeats that. When stop returns, the route works.
+func (n *Network) Flap(drops Route, down, up time.Duration) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var flapping sync.WaitGroup
+	flapping.Go(func() {
+		for ctx.Err() == nil {
+			heal := n.Cut(drops)
+			sleep.For(ctx, down)
+			heal()
+			sleep.For(ctx, up)
+		}
+	})
+	return func() {
+		cancel()
+		flapping.Wait()
+	}
+}
+
+// Connections returns the number of connections on a route that are open at both ends. The route begins at the host
+// that has dialed.
+func (n *Network) Connections(route Route) (count int) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for c := range n.conns {
+		if c.dialed && !c.peer.closed && route(c.owner.host, c.peer.owner.host) {
+			count++
+		}
+	}
+	return count
 }
 
 func (n *Network) dropsLocked(from, to string) bool {

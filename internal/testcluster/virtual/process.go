@@ -122,7 +122,7 @@ func (s *Process) connect(addr string) (net.Conn, error) {
 	if s.exhausted {
 		return nil, opError("dial", syscall.EMFILE)
 	}
-	if to := hostOf(addr); !s.killed && (s.dropsLocked(s.host, to) || s.dropsLocked(to, s.host)) {
+	if to := hostOf(addr); !s.killed && (s.dropsLocked(s.host, to) || s.dropsLocked(to, s.host) || s.losesHandshakeLocked(s.host, to)) {
 		return nil, nil
 	}
 	l := s.listeners[addr]
@@ -131,6 +131,7 @@ func (s *Process) connect(addr string) (net.Conn, error) {
 	}
 	s.dialed++
 	near := newConn(s, &net.TCPAddr{IP: net.ParseIP(s.host).To4(), Port: 32768 + s.dialed%32768})
+	near.dialed = true
 	far := newConn(l.owner, l.addr)
 	near.peer, far.peer, s.conns[near], s.conns[far] = far, near, true, true
 	l.backlog = append(l.backlog, far)
