@@ -14,9 +14,18 @@ type ClusterState struct {
 	Groups  []GroupState  `json:"groups"`  // sorted by name
 
 	Impaired []Impairment `json:"impaired,omitempty"` // sorted by server
+	// BrokenLinks lists the pairs of running servers that cannot talk to each other, sorted by From and To.
+	BrokenLinks []BrokenLink `json:"brokenLinks,omitempty"`
 
 	// Stop is what has been announced about the responding server: "" or one of the stages below.
 	Stop string `json:"stop,omitempty"`
+}
+
+// BrokenLink says that one running server has got no answer from another one for several seconds. A cut usually appears
+// twice, once for each direction. A server that no other server reaches counts as down, and appears in no BrokenLink.
+type BrokenLink struct {
+	From string `json:"from"` // ServerState.Addr of the server that asks
+	To   string `json:"to"`   // ServerState.Addr of the server that does not answer it
 }
 
 // These are the stages of a planned stop of a server.

@@ -15,4 +15,18 @@ type ServerIdentity struct {
 
 	MachineTime int64 `header:"machineTime,required"` // microseconds since 1970, by the clock of its machine
 	AgreedTime  int64 `header:"agreedTime,omitempty"` // likewise, as agreed with its peers; 0: not agreed yet
+
+	LinkReport
+}
+
+// LinkReport is what a server of a cluster tells the others about its links. Lists hold ids of servers, separated by ;
+type LinkReport struct {
+	// Probes is true if the server asks all others regularly. Otherwise Unreached says nothing.
+	Probes bool `header:"probes,omitempty"`
+	// Unreached lists the servers that have not answered it recently, including those that are down.
+	Unreached string `header:"unreached,omitempty"`
+	// ServesAll is true if the server accepts clients, and reaches all working masters.
+	ServesAll bool `header:"servesAll,omitempty"`
+	// SlowLinks lists the servers that are impaired because of their network. Only the leader of the controllers sets it.
+	SlowLinks string `header:"slowLinks,omitempty"`
 }
