@@ -16,6 +16,9 @@
 //  2. For about a minute, the run injects faults and performs operations.
 //  3. The run repairs all faults.
 //
+// The layout is called the shape. Most shapes have one server or three. The shape three-racks has six servers in three
+// racks, and runs only the features that racks_test.go lists.
+//
 // # Guarantees
 //
 // A checker (the model, in model_*_test.go) records the results that the clients and the simulated operator have
@@ -62,6 +65,7 @@
 //
 //	go test -tags testall,synctests ./test/simulation/cluster   the fixed seeds, the scenarios, and the tests of the checker
 //	make simulation                                             new seeds
+//	make scale                                                  50 servers with 5,000 topics, see scale_test.go
 //
 // Kafka's client franz-go needs the tag synctests to run in virtual time. Without it, no seed chooses the feature
 // kafka, and the runs that name it are skipped.

@@ -63,15 +63,26 @@ type shape struct {
 	name            string
 	servers, groups int
 	replicas        int // --replicas; 0: every server has every group
+	racks           int // The servers take turns in so many racks. With 0, they have no --rack.
 }
 
 var shapes = []shape{
-	{"single", 1, 1, 0}, {"one-group", 3, 1, 0}, {"three-groups", 3, 3, 0}, {"one-replica", 3, 3, 1}, {"two-replicas", 3, 2, 2}, {"three-replicas", 3, 1, 3},
+	{name: "single", servers: 1, groups: 1},
+	{name: "one-group", servers: 3, groups: 1},
+	{name: "three-groups", servers: 3, groups: 3},
+	{name: "one-replica", servers: 3, groups: 3, replicas: 1},
+	{name: "two-replicas", servers: 3, groups: 2, replicas: 2},
+	{name: "three-replicas", servers: 3, groups: 1, replicas: 3},
+	{name: "three-racks", servers: 6, groups: 6, replicas: 3, racks: 3},
 }
+
+// racksShare is the share of the random seeds that choose a shape with racks.
+const racksShare = 0.15
 
 func clustered(s shape) bool  { return s.servers > 1 }
 func placed(s shape) bool     { return s.replicas > 0 }
 func replicated(s shape) bool { return s.servers > 1 && s.replicas != 1 }
+func racked(s shape) bool     { return s.racks > 0 }
 
 // plan is what a seed has chosen.
 type plan struct {
@@ -111,7 +122,7 @@ func newPlan(seed uint64, with, without []string, exact bool) (*plan, error) {
 	if len(possible) == 0 {
 		return nil, fmt.Errorf("no cluster has all of %v. The shapes are %v, and the features %v", with, shapes, names)
 	}
-	p.shape = pick(p.random("shape"), possible)
+	p.shape = p.chooseShape(possible, exact)
 	for _, name := range with {
 		p.add(features[name])
 	}
@@ -131,6 +142,17 @@ func newPlan(seed uint64, with, without []string, exact bool) (*plan, error) {
 	return p, nil
 }
 
+// chooseShape returns one of the possible shapes. Those with racks take no part in the draw among the others, and an
+// exact plan gets them only if nothing else is possible. So they have no effect on the shape of a fixed run.
+func (p *plan) chooseShape(possible []shape, exact bool) shape {
+	wantsRacks := !exact && p.random("racks").Float64() < racksShare
+	wanted := slices.DeleteFunc(slices.Clone(possible), func(s shape) bool { return racked(s) != wantsRacks })
+	if len(wanted) == 0 {
+		wanted = possible
+	}
+	return pick(p.random("shape"), wanted)
+}
+
 func (p *plan) add(f *feature) {
 	if f != nil && !p.has(f.name) {
 		p.features = append(p.features, f)
@@ -140,7 +162,12 @@ func (p *plan) add(f *feature) {
 	}
 }
 
-func (f *feature) runsOn(s shape) bool { return f != nil && (f.fits == nil || f.fits(s)) }
+func (f *feature) runsOn(s shape) bool {
+	if f == nil || (racked(s) && !slices.Contains(withRacks, f.name)) {
+		return false
+	}
+	return f.fits == nil || f.fits(s)
+}
 
 // lacksTag reports whether the feature would stop the clock, because the tests were built without the tag synctests.
 func (f *feature) lacksTag() bool { return f.usesFranz && !hasVirtualLocks }

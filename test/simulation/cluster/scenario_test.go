@@ -25,11 +25,16 @@ func scenario(t *testing.T, list string, script func(*world)) { scenarioWith(t, 
 
 // scenarioWith is like scenario, with further settings of all brokers.
 func scenarioWith(t *testing.T, list string, settings map[string]string, script func(*world)) {
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	p, err := newPlan(1, split(list), nil, true)
 	if err != nil {
 		t.Fatal(err)
 	}
+	p.follow(t, settings, script)
+}
+
+// follow runs a script on the cluster of a plan.
+func (p *plan) follow(t *testing.T, settings map[string]string, script func(*world)) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	p.features = append(p.features, &feature{name: "scenario", settings: settings, start: func(w *world, _ *rand.Rand) {
 		w.startClients()
 		script(w)

@@ -33,6 +33,7 @@ type server struct {
 	*virtual.Machine
 	w      *world
 	name   string   // that it advertises; "": its IP address
+	rack   string   // --rack
 	join   []string // --join
 	source []string // --mirror
 	// mayExit is set while the process has a reason to end by itself. Otherwise that is a failure.
@@ -52,6 +53,9 @@ func (w *world) addServer() *server {
 	defer w.mu.Unlock()
 	w.machines++
 	s := &server{w: w, Machine: w.network.NewMachine(fmt.Sprint("127.77.0.", w.machines))}
+	if racked(w.shape) {
+		s.rack = fmt.Sprint("rack-", (w.machines-1)%w.shape.racks+1)
+	}
 	if w.usesNames() {
 		s.name = fmt.Sprintf("server-%d.invalid", w.machines)
 		w.network.SetName(s.name, s.Host)
@@ -148,6 +152,7 @@ func (s *server) start() {
 	s.resetDiskDelay()
 	c, err := s.load(env, nil)
 	c.Memory = s.newBudget()
+	c.Rack = s.rack
 	c.LoadFurther = func(own []config.KV) (node.Config, error) { return s.load(env, own) }
 	c.ListenerFile = filepath.Join(dataDir, "listeners", "server.json")
 	c.EventsFile = filepath.Join(dataDir, "events", "server.json")
