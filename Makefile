@@ -1,6 +1,6 @@
 # Run make without arguments for the list of targets.
 .DEFAULT_GOAL := help
-.PHONY: help packages build test test-all test-macos test-macos-all test-long test-packages test-alerts test-programs race race-packages race-all lint lint-tools lint-modules lint-scripts fuzz mutants test-tools e2e upgrade soak overload simulation model crash faults disk console screenshots databases interop conformance kafka kafka-long s3 chart containers docs site bench compare-loads breadth compare compare-java test-compare
+.PHONY: help packages build test test-all test-macos test-macos-all test-long test-packages test-alerts test-programs race race-packages race-all lint lint-tools lint-modules lint-scripts fuzz mutants test-tools e2e upgrade soak overload simulation scale model crash faults disk console screenshots databases interop conformance kafka kafka-long s3 chart containers docs site bench compare-loads breadth compare compare-java test-compare
 
 GO ?= go
 PROMTOOL ?= promtool
@@ -12,6 +12,8 @@ FUZZTIME ?= 10s
 SOAKTIME ?= 150s
 OVERLOADTIME ?= 1m
 SIMULATIONTIME ?= 5m
+SERVERS ?= 50
+TOPICS ?= 5000
 KILLS ?= 300
 DURATION ?= 1h
 SEEDS ?= 1000
@@ -153,6 +155,9 @@ overload: build ## offer three servers of 512 MiB ten times the load that they c
 simulation: ## simulate whole clusters, the rules of failover, and moves of replicas, each with new seeds for SIMULATIONTIME
 	$(GO) test -tags testall,synctests -count=1 -timeout 0 -cpu 1 -run '^TestSeeds$$' -v ./test/simulation/cluster -duration $(SIMULATIONTIME)
 	$(GO) test -count=1 -timeout 0 -parallel 1 -run '^TestHistories(WithMoves)?$$' -v ./test/simulation -duration $(SIMULATIONTIME)
+
+scale: ## simulate SERVERS servers with TOPICS topics that lose a server and a rack, and print sizes and costs
+	$(GO) test -tags testall,synctests -count=1 -timeout 0 -run '^TestScale$$' -v ./test/simulation/cluster -servers $(SERVERS) -topics $(TOPICS)
 
 model: ## check the safety rules of replication with SPIN; needs spin and a C compiler
 	test/model/check
