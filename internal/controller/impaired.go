@@ -10,6 +10,7 @@ import (
 	"cmp"
 	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -43,7 +44,7 @@ func (hg *healthGuard) leaderChanged(now time.Time) {
 
 // judgeLocked renews the verdict of health. The leader logs what has changed, and a new leader all impaired servers.
 func (hg *healthGuard) judgeLocked(now time.Time) {
-	if !hg.view.live.Judge(now, hg.view.state) || !hg.view.isLeader {
+	if !hg.view.live.Judge(now, hg.view.state, nodeName(hg.view.id)) || !hg.view.isLeader {
 		return
 	}
 	for server, r := range hg.view.live.verdict {
@@ -88,36 +89,59 @@ func (v *view) impairmentLocked(server string) protocol.Impairment {
 		Cause:     string(record.Cause),
 		Value:     record.Value,
 		Probation: record.OnProbation(),
-		Brokers:   []string{},
 	}
+	out.Server, out.Brokers = v.addrsOfServerLocked(server)
+	for peer := range strings.FieldsFuncSeq(record.Peers, func(r rune) bool { return r == ',' }) {
+		if addr, _ := v.addrsOfServerLocked(peer); addr != "" {
+			out.Peers = append(out.Peers, addr)
+		}
+	}
+	slices.Sort(out.Peers)
+	return out
+}
+
+// addrsOfServerLocked returns the address of a server, given as by serverOf, and the addresses of its brokers.
+func (v *view) addrsOfServerLocked(server string) (addr string, brokers []string) {
+	brokers = []string{}
 	for _, n := range v.state.Nodes {
 		if nodeName(n.ID) == server {
-			out.Server = v.addrOfNode(n)
+			addr = v.addrOfNode(n)
 		}
 	}
 	for _, g := range v.state.Groups {
 		for _, r := range g.Replicas {
 			if serverOf(r) == server {
-				out.Server, out.Brokers = cmp.Or(out.Server, r.Addr), append(out.Brokers, r.Addr)
+				addr = cmp.Or(addr, r.Addr)
+				brokers = append(brokers, r.Addr)
 			}
 		}
 	}
-	return out
+	return addr, brokers
 }
 
 // transferPause is the time between two attempts to give up the lead. Raft accepts no events during an attempt, which
 // takes up to 0.5 s.
 const transferPause = 3 * time.Second
 
-// checkLead passes the lead to a healthy voter if this server is impaired, or misses the heartbeats of most others. It
-// reports whether this controller can tell which brokers have failed.
+// slowLinksWait is how long a leader whose own links are all slow leaves the elections to a successor. It is limited,
+// because the transfer of the lead may fail.
+const slowLinksWait = masterTimeout + transferPause + time.Second
+
+// checkLead passes the lead to a healthy voter if this server is impaired, has only slow links, or misses the heartbeats
+// of most others. It reports whether this controller can tell which brokers have failed.
 func (hg *healthGuard) checkLead(now time.Time) (trust bool) {
 	hg.view.mu.Lock()
 	defer hg.view.mu.Unlock()
 	if trust = !hg.view.live.MissesMajority(now, hg.view.state); trust {
 		hg.trusted = now
 	}
-	unfit := hg.view.live.verdict[nodeName(hg.view.id)].Impaired || now.Sub(hg.trusted) > masterTimeout
+	own := hg.view.live.verdict[nodeName(hg.view.id)]
+	unfit := own.Impaired || now.Sub(hg.trusted) > masterTimeout
+	if own.HasSlowLinks() && hg.successorLocked(now) != 0 {
+		slowFor := now.Sub(own.SlowLinksSince)
+		unfit = unfit || slowFor > masterTimeout
+		trust = trust && slowFor > slowLinksWait
+	}
 	if !unfit || now.Sub(hg.transferred) < transferPause {
 		return trust
 	}

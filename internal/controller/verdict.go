@@ -34,12 +34,12 @@ const (
 
 // Judge uses the brokers' latest health reports to decide which servers work much worse than the others, and stores the
 // result in l.verdict. It must be called regularly, but runs this check at most once per HeartbeatInterval. It reports
-// whether it has run the check.
-func (l *Liveness) Judge(now time.Time, s *State) bool {
+// whether it has run the check. self is the server of this controller.
+func (l *Liveness) Judge(now time.Time, s *State, self string) bool {
 	if now.Sub(l.judged) < HeartbeatInterval {
 		return false
 	}
-	var cluster health.Cluster
+	cluster := health.Cluster{Self: self}
 	for _, n := range s.Nodes {
 		cluster.Servers = append(cluster.Servers, nodeName(n.ID))
 	}
@@ -123,8 +123,13 @@ func (l *Liveness) healthier(now time.Time, g *Group, a, b *Replica) bool {
 
 // preferable reports whether broker a would be a better master than broker b. The healthier broker is better. If both
 // are equally healthy, a broker with complete data is better than one that reports missing data, such as a table of
-// offsets (see protocol.Lack).
+// offsets (see protocol.Lack). While the links of this controller's own server are all slow, any other broker that works
+// is better than one on that server.
 func (l *Liveness) preferable(now time.Time, g *Group, a, b *Replica) bool {
+	slowA, slowB := l.verdict[serverOf(a)].HasSlowLinks(), l.verdict[serverOf(b)].HasSlowLinks()
+	if slowA != slowB && max(l.handicapOf(now, g, a), l.handicapOf(now, g, b)) < disabled {
+		return slowB
+	}
 	onlyBLacks := l.contactOf(now, g, b).Health.Incomplete && !l.contactOf(now, g, a).Health.Incomplete
 	return l.healthier(now, g, a, b) || (onlyBLacks && !l.healthier(now, g, b, a))
 }
@@ -162,6 +167,9 @@ func (l *Liveness) planHealthSwitch(now time.Time, g *Group) *Handover {
 			candidates = l.electable(now, g) // The master cannot do its work, so this is a failover.
 		}
 		candidates = slices.DeleteFunc(candidates, func(r *Replica) bool {
+			if l.verdict[serverOf(r)].HasSlowLinks() && l.handicapOf(now, g, master) != disabled {
+				return true // The fault that this controller sees at the master may be its own.
+			}
 			return l.healthier(now, g, master, r) || (!stranded && !l.healthier(now, g, r, master))
 		})
 		next = l.best(now, g, candidates, 0)

@@ -195,7 +195,7 @@ func TestOnlyRunningBrokersAreJudged(t *testing.T) {
 			e.after(HeartbeatInterval, 1, 3)
 			e.beat(2, Heartbeat{Health: health.Report{NoDescriptors: true}})
 			row.event(e)
-			e.Judge(e.now, s)
+			e.Judge(e.now, s, "")
 		}
 		if got := e.verdict["b"].Impaired; got != row.blamed {
 			t.Errorf("%s: impaired is %t", situation, got)

@@ -43,7 +43,7 @@ func (j *judging) pass(d time.Duration, each func()) (switches int) {
 		if each != nil {
 			each()
 		}
-		j.live.Judge(j.now, &j.state)
+		j.live.Judge(j.now, &j.state, "")
 		if h := j.live.Spread(j.now, j.state.Groups); h != nil && h.Urgent {
 			g := j.state.Group(h.Group)
 			e, err := j.live.Choose(j.now, g, g.Master)

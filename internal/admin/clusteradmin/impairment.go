@@ -6,6 +6,7 @@ package clusteradmin
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/cluster/health"
@@ -32,6 +33,10 @@ func DescribeImpairment(i *protocol.Impairment) *protocol.Phrase {
 
 func describeCause(i *protocol.Impairment) *protocol.Phrase {
 	took := (time.Duration(i.Value) * time.Millisecond).String()
+	if len(i.Peers) > 0 {
+		return protocol.Say("Replication between it and %s stalls again and again, for about %s. Check the network between them, and its disk.",
+			strings.Join(i.Peers, ", "), took)
+	}
 	switch health.Cause(i.Cause) {
 	case health.HungDisk:
 		return protocol.Say("Its disk has not responded for %s. Check the disk and the kernel log.", took)

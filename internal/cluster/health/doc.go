@@ -19,7 +19,9 @@
 //   - A server is impaired if Judge concludes that the server causes a symptom, and the symptom has lasted for some
 //     time. Only a minority of the servers can be impaired at a time.
 //   - The probation is the time that an impaired server must run without symptoms before it counts as healthy again.
-//   - The floor of a measurement is its lowest value in the last few seconds.
+//   - The floor of a measurement is its lowest value in the last few seconds. A high floor shows a fault that lasts.
+//   - A stall is a single long wait for a follower, see StallMeter. Stalls that recur within a minute show a fault that
+//     comes and goes, such as a link that flaps or loses packets.
 //
 // A wrong judgement of a server's health cannot cause a loss of messages. The rules of replication decide which brokers
 // may be the master and which in-sync sets are allowed. The Verdict is used only to choose among these safe options.

@@ -32,7 +32,12 @@ type Cluster struct {
 	Servers []string
 	// Groups lists the running brokers of each group.
 	Groups [][]Broker
+	// Self is the server of the controller that judges.
+	Self string
 }
+
+// minority returns how many servers can be impaired at a time.
+func (c Cluster) minority() int { return max(len(c.Servers)-1, 0) / 2 }
 
 // Verdict maps servers to their health. A server without an entry is healthy. A Verdict must not be modified.
 type Verdict map[string]Record
@@ -45,6 +50,12 @@ type Record struct {
 	Symptom
 	// Acute is true if the server still has Symptom.
 	Acute bool
+	// Peers lists the servers at the other end of the links that stall, separated by commas. It is empty unless Symptom
+	// stands for recurring stalls.
+	Peers string
+	// SlowLinksSince is set only for Cluster.Self, while its own links are all slow. The others then seem slow to it, so it
+	// blames none of them. It is also a bad master.
+	SlowLinksSince time.Time
 
 	// silent is true if no broker of the server sends reports.
 	silent bool
@@ -58,6 +69,9 @@ type Record struct {
 	probation time.Duration
 	history   history
 }
+
+// HasSlowLinks reports whether SlowLinksSince is set.
+func (r Record) HasSlowLinks() bool { return !r.SlowLinksSince.IsZero() }
 
 // OnProbation reports whether a server is still impaired, although its reports show no lasting symptom any more.
 func (r Record) OnProbation() bool { return r.Impaired && !r.Acute && !r.silent }
@@ -75,12 +89,28 @@ func (r Record) Disabled() bool { return r.Acute && r.Cause.disables() }
 func Judge(previous Verdict, now time.Time, c Cluster) Verdict {
 	symptoms := worstSymptoms(c.Groups)
 	measured := reportsByServer(c.Groups)
+	stalling := stallers(c)
+	slowLinks := hasSlowLinks(c.Self, measured)
 	next := Verdict{}
 	affected := map[Cause]int{}
 	lagging := 0
 	for _, server := range c.Servers {
 		symptom, reports := symptoms[server]
+		stalls := stalling[server]
+		if stalls.Cause != "" && stalls.Cause.severity() >= symptom.Cause.severity() {
+			symptom = stalls.Symptom
+		}
 		r := previous[server].observe(now, symptom, reports)
+		if r.Acute {
+			r.Peers = ""
+			if r.Symptom == stalls.Symptom {
+				r.Peers = stalls.peers
+			}
+		}
+		r.SlowLinksSince = time.Time{}
+		if server == c.Self && slowLinks {
+			r.SlowLinksSince = cmp.Or(previous[server].SlowLinksSince, now)
+		}
 		r.history = previous[server].history.add(now, measured[server])
 		if r == (Record{}) {
 			continue
@@ -91,7 +121,7 @@ func Judge(previous Verdict, now time.Time, c Cluster) Verdict {
 			lagging++
 		}
 	}
-	minority := max(len(c.Servers)-1, 0) / 2
+	minority := c.minority()
 	var blamed []string
 	for server, r := range next {
 		// A symptom that more than a minority of the servers share is not blamed on one of them. For lagging followers
@@ -102,6 +132,9 @@ func Judge(previous Verdict, now time.Time, c Cluster) Verdict {
 		// changed.
 		if r.Cause == SlowMaster && r.Acute && !r.Impaired && previous[server].Acute {
 			common = true
+		}
+		if slowLinks && server != c.Self && !r.Impaired {
+			continue
 		}
 		// An impaired server whose symptom has ended stays impaired during its probation, even if the symptom is
 		// common.

@@ -41,6 +41,8 @@ type HAClientStatus struct {
 	MasterFlushed int64  `json:"masterFlushOffset"`
 	LogEnd        int64  `json:"maxOffset"`
 	Rate          int64  `json:"transferredByteInSecond"`
+	// Fault is why the last attempt to copy has failed. It is "" while the slave copies. Goddard.
+	Fault string `json:"goddardFault,omitempty"`
 }
 
 // HAConnectionStatus is the connection of a master to a slave.

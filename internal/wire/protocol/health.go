@@ -39,6 +39,9 @@ type HealthReport struct {
 	LagFloorMillis        int64 `header:"lagFloorMillis,omitempty"`
 	SlowestFollower       int64 `header:"slowestFollower,omitempty"` // its broker id; 0: there are fewer than two followers
 	SlowestLagFloorMillis int64 `header:"slowestLagFloorMillis,omitempty"`
+	// Stalls describes the long waits of a master for each follower in the last minute, separated by commas. An element is
+	// ID:COUNT:MILLIS:AGE, with the duration of all waits together, and the seconds since the last one.
+	Stalls string `header:"stalls,omitempty"`
 
 	Incomplete bool  `header:"incomplete,omitempty"` // it has a Lack. That is no fault of its server, but other brokers are better masters
 	MinCopies  int64 `header:"minCopies,omitempty"`  // size of the in-sync set that the settings of the broker require
@@ -70,4 +73,7 @@ type Impairment struct {
 	Cause     string   `json:"cause"`     // see health.Cause
 	Value     int64    `json:"value"`     // as measured last, in the unit of the cause
 	Probation bool     `json:"probation"` // the cause is no longer measured
+
+	// Peers lists the servers at the other end of the links that stall again and again, if that is the symptom.
+	Peers []string `json:"peers,omitempty"`
 }

@@ -111,6 +111,8 @@ type Follower struct {
 	copying vsync.Pointer[connection]
 	// diverged is true from an ErrOtherLog until the log is copied again.
 	diverged atomic.Bool
+	// fault is the error that has ended the last attempt to copy. It is nil from the moment the log is copied again.
+	fault vsync.Pointer[error]
 	// refused holds the bytes that the log has last refused. Only the goroutine of Run uses it.
 	refused refusedPart
 	// differs is the offset at which the two logs differ, or -1. Only the goroutine of Run uses it.
@@ -183,6 +185,7 @@ func (f *Follower) Run(ctx context.Context) error {
 			f.diverged.Store(true)
 		}
 		if err != nil && ctx.Err() == nil {
+			f.fault.Store(&err)
 			f.failed.FailedBecause(f.o.Logger, slog.LevelWarn, "the log of the master is not copied, retrying", err)
 		}
 		longest := f.o.Timing().Retry
@@ -280,6 +283,7 @@ func (f *Follower) copyLog(ctx context.Context) (err error) {
 			}
 			f.copying.Store(c)
 			f.diverged.Store(false)
+			f.fault.Store(nil)
 			f.o.Logger.Info("copying the log of the master", "master", origin.Addr, "offset", r.end, "master_end",
 				origin.End)
 			f.o.Copying()
@@ -628,6 +632,15 @@ var ErrOtherLog = errors.New("this broker has messages that its master does not 
 
 // Diverged reports whether the log has records that the last master lacked. It stays true when that master is gone.
 func (f *Follower) Diverged() bool { return f.diverged.Load() }
+
+// Fault returns why the last attempt to copy the log has failed. It returns nil if none has failed since the log was last
+// copied.
+func (f *Follower) Fault() error {
+	if err := f.fault.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
 
 func receiveError(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {

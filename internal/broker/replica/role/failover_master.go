@@ -74,6 +74,7 @@ func (f *failover) watch(ctx context.Context) error {
 	var handedOver, resignedAt time.Time
 	tick := time.NewTimer(sleep.UntilBeat(replication.TickInterval))
 	defer tick.Stop()
+	defer f.vitals.forgetStalls()
 	for {
 		handOver := false
 		select {
@@ -86,6 +87,7 @@ func (f *failover) watch(ctx context.Context) error {
 		}
 		advice, avoided := f.vitals.currentAdvice()
 		_, end := f.store.LogRange()
+		f.observeFollowers(end)
 		working := f.Refusal() == nil && f.store.Disk().Stuck() == 0
 		interval := replication.TickInterval
 		f.mu.Lock()

@@ -28,6 +28,8 @@ func (r *Role) HAStatus() protocol.HAStatus {
 			status.Client = protocol.HAClientStatus{
 				LastRead: origin.Received, LastWrite: origin.Reported, MasterAddr: origin.Addr, LogEnd: end, Rate: origin.Rate,
 			}
+		} else if err := r.slave.follower.Fault(); err != nil {
+			status.Client.Fault = err.Error()
 		}
 		return status
 	}

@@ -44,6 +44,8 @@ type vitals struct {
 
 	mu     sync.Mutex
 	report health.Report
+	// stalls is used only while the broker is the master.
+	stalls health.StallMeter
 	// roundTrips maps the address of each controller to the duration of the last heartbeat to it.
 	roundTrips map[string]time.Duration
 
@@ -95,11 +97,30 @@ func (f *failover) measure(ctx context.Context) error {
 	return nil
 }
 
+// observeFollowers passes the progress of a master's followers to the meter of stalls. logEnd is the end of its own log.
+func (f *failover) observeFollowers(logEnd int64) {
+	p := health.Progress{LogEnd: logEnd, DiskWait: f.store.Disk().Stuck(), Copied: map[int64]int64{}}
+	for _, follower := range f.replicas.master.Followers() {
+		p.Copied[follower.ID] = follower.Reported
+	}
+	f.vitals.mu.Lock()
+	defer f.vitals.mu.Unlock()
+	f.vitals.stalls.Observe(time.Now(), p)
+}
+
+// forgetStalls is called when the broker is no longer the master.
+func (v *vitals) forgetStalls() {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.stalls = health.StallMeter{}
+}
+
 // healthReport returns the health report that the broker sends with a heartbeat. It never waits for the disk, because
 // it uses the latest measurements of a background goroutine (failover.measure).
 func (f *failover) healthReport() health.Report {
 	f.vitals.mu.Lock()
 	r := f.vitals.report
+	f.vitals.stalls.AddTo(&r, time.Now())
 	f.vitals.mu.Unlock()
 	stuck := f.store.Disk().Stuck()
 	r.Measured = true
