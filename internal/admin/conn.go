@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"net"
 	"net/url"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -72,11 +73,15 @@ type signedConns struct {
 	*tunnel.Client
 	credentials func() signing.Credentials
 	secret      *remoting.Client // sends the requests that carry secrets; nil: Client does
+	// calling is locked for reading during each call. Nobody waits to lock it for writing.
+	calling *sync.RWMutex
 }
 
 // Call sends a request to a server and waits for the response. Brokers of RocketMQ 4 leave a field of key queries out of the signature,
 // and later ones do not, so such a query may be sent twice.
 func (c signedConns) Call(ctx context.Context, addr string, req *remoting.Command) (*remoting.Command, error) {
+	c.calling.RLock()
+	defer c.calling.RUnlock()
 	req = withConsent(ctx, attributed(ctx, req))
 	keys := c.credentials()
 	if c.secret != nil && carriesSecrets(ctx, req) {
@@ -108,6 +113,7 @@ func New(cfg Config) (*Conn, error) {
 	}
 	a.conns.Client = tunnel.NewClient(cfg.Dial, wire, func(addr string) bool { return a.servers.Has(addr) })
 	a.conns.credentials = cfg.CurrentCredentials
+	a.conns.calling = new(sync.RWMutex)
 	if cfg.TLS == nil && !cfg.PlainSecrets {
 		a.conns.secret = newSecretClient(a.conns.Client, wire)
 	}
@@ -128,6 +134,17 @@ func New(cfg Config) (*Conn, error) {
 
 // SetNameServers replaces the name servers by addresses in the form HOST:PORT.
 func (a *Conn) SetNameServers(addrs []string) { a.servers.SetAddresses(addrs) }
+
+// Disconnect closes the connections, unless a call is in progress. Later calls connect again.
+func (a *Conn) Disconnect() {
+	if !a.conns.calling.TryLock() {
+		return
+	}
+	defer a.conns.calling.Unlock()
+	for addr, conn := range a.conns.All() {
+		a.conns.Retire(addr, conn)
+	}
+}
 
 // Close closes the connections. Calls that wait for a response fail.
 func (a *Conn) Close() error {

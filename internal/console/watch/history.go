@@ -29,7 +29,7 @@ import (
 //	cell:    float32, all bits inverted, so that the zeros of a new file mean "no value"
 //
 // The cell of a time is time / step % cells. Cells between the last sample and a new one are cleared when the new one is
-// written. After a crash some cells may be old or missing, which does not matter for a chart.
+// written, or get its value if the watcher has rested. After a crash some cells may be old or missing, which does not matter for a chart.
 type History struct {
 	log *slog.Logger
 
@@ -125,7 +125,8 @@ func (h *History) Has(name string) bool {
 }
 
 // add stores a sample of a series. If there are too many series, new ones are ignored.
-func (h *History) add(name string, now time.Time, value float64) {
+// If the last sample of the series is from the time since, the value also fills the cells after it.
+func (h *History) add(name string, since, now time.Time, value float64) {
 	if len(name) > nameBytes || math.IsNaN(value) || math.IsInf(value, 0) {
 		return
 	}
@@ -133,7 +134,7 @@ func (h *History) add(name string, now time.Time, value float64) {
 	defer h.mu.Unlock()
 	s, err := h.slotLocked(name, now.Unix())
 	if err == nil && s != nil {
-		err = h.writeLocked(s, now.Unix(), value)
+		err = h.writeLocked(s, now.Unix(), value, s.last == since.Unix())
 	}
 	if err != nil {
 		h.unwritten.Failed(h.log, slog.LevelWarn, "cannot write the history of the console", "err", err)
@@ -171,15 +172,19 @@ func (h *History) slotLocked(name string, now int64) (*slot, error) {
 	return s, err
 }
 
-func (h *History) writeLocked(s *slot, now int64, value float64) error {
+func (h *History) writeLocked(s *slot, now int64, value float64, fills bool) error {
 	if now < s.last {
 		return nil // the clock was set back
+	}
+	skipped := make([]byte, cellBytes) // the content of the cells between the last sample and this one
+	if fills {
+		binary.BigEndian.PutUint32(skipped, ^math.Float32bits(float32(value)))
 	}
 	position := h.at(s.number) + slotHead
 	for i, r := range rings {
 		cell, previous := now/r.step, s.last/r.step
 		if gap := min(cell-previous-1, r.cells-1); gap > 0 {
-			if err := h.clear(position, cell-gap, gap, r.cells); err != nil {
+			if err := h.fill(position, cell-gap, gap, r.cells, skipped); err != nil {
 				return err
 			}
 		}
@@ -200,14 +205,14 @@ func (h *History) writeLocked(s *slot, now int64, value float64) error {
 	return err
 }
 
-// clear removes the values of n cells of a ring, starting at the cell with a number.
-func (h *History) clear(position, cell, n, cells int64) error {
+// fill writes the same content to n cells of a ring, starting at the cell with a number.
+func (h *History) fill(position, cell, n, cells int64, content []byte) error {
 	first := cell % cells
 	part := min(n, cells-first)
-	if _, err := h.file.WriteAt(make([]byte, part*cellBytes), position+first*cellBytes); err != nil || part == n {
+	if _, err := h.file.WriteAt(bytes.Repeat(content, int(part)), position+first*cellBytes); err != nil || part == n {
 		return err
 	}
-	_, err := h.file.WriteAt(make([]byte, (n-part)*cellBytes), position)
+	_, err := h.file.WriteAt(bytes.Repeat(content, int(n-part)), position)
 	return err
 }
 

@@ -55,7 +55,7 @@ func TestWriteExampleHistory(t *testing.T) {
 			SeriesLag: lag + 30*noise(1), SeriesDisk + "broker-a": 100*disk.Ratio() - ago/60/24, SeriesTopic + "orders": 33 * day * noise(0.25),
 			SeriesUnread + "analytics": lag, SeriesGroup + "analytics": 3.3 * noise(0.2), SeriesAge + "analytics": lag / 40,
 		} {
-			h.add("DefaultCluster/"+name, at, v)
+			h.add("DefaultCluster/"+name, time.Time{}, at, v)
 		}
 	}
 	if err := h.Close(); err != nil {
@@ -76,7 +76,7 @@ func TestHistoryAveragesAndSurvivesRestart(t *testing.T) {
 	start := time.Unix(1_700_000_000/3600*3600, 0)
 	h := open()
 	for i := range 360 { // an hour, 10 s apart
-		h.add("a", start.Add(time.Duration(i)*10*time.Second), float64(i))
+		h.add("a", time.Time{}, start.Add(time.Duration(i)*10*time.Second), float64(i))
 	}
 	if err := h.Close(); err != nil {
 		t.Fatal(err)
@@ -98,7 +98,7 @@ func TestHistoryAveragesAndSurvivesRestart(t *testing.T) {
 		}
 	}
 	// After a pause, the old values are not shown again.
-	h.add("a", end.Add(15*24*time.Hour), 7)
+	h.add("a", time.Time{}, end.Add(15*24*time.Hour), 7)
 	points := h.Read("a", SpanOf("14d"), end.Add(15*24*time.Hour))
 	for i, v := range points[:len(points)-1] {
 		if !math.IsNaN(v) {
@@ -121,7 +121,7 @@ func TestDamagedHistoryStartsAgain(t *testing.T) {
 	if len(h.slots) != 0 {
 		t.Fatalf("%d series in a damaged file", len(h.slots))
 	}
-	h.add("a", time.Now(), 1)
+	h.add("a", time.Time{}, time.Now(), 1)
 	if !h.Has("a") {
 		t.Fatal("the new file has no series")
 	}

@@ -47,27 +47,29 @@ type Watcher struct {
 	seen    int           // changes that snaps contains
 	round   chan struct{} // closed after the current round
 	read    time.Time     // when a request has last read snaps
+	resting bool          // snaps may be several intervals old, see rest.go
 
 	clusters map[string]*ClusterWatch // used by run only
 }
 
 // ClusterWatch holds what is needed to compute rates.
 type ClusterWatch struct {
-	Interval time.Duration
-	resets   *resets
-	jobs     *resend.Jobs // see Watcher
-	Last     *Snapshot
-	watched  bool             // a request has read a snapshot lately
-	slowTook [3]time.Duration // of the last readings of all groups and topics, the newest first
-	topics   topicadmin.ListReader
-	offsets  groupadmin.ProgressReader
-	stopped  groupadmin.StoppedGroups
-	trends   JavaTrends
-	ends     counters           // of topics: sums of the end offsets
-	consumed counters           // of groups: sums of the offsets
-	Puts     map[string][]int64 // of nodes: appends by duration
-	turn     int                // next topic without a group to ask for
-	refused  counters           // of nodes: refused messages
+	Interval    time.Duration
+	resets      *resets
+	jobs        *resend.Jobs // see Watcher
+	Last        *Snapshot
+	watched     bool             // a request has read a snapshot lately
+	restedSince time.Time        // is the time of the snapshot before the watcher has rested, or zero
+	slowTook    [3]time.Duration // of the last readings of all groups and topics, the newest first
+	topics      topicadmin.ListReader
+	offsets     groupadmin.ProgressReader
+	stopped     groupadmin.StoppedGroups
+	trends      JavaTrends
+	ends        counters           // of topics: sums of the end offsets
+	consumed    counters           // of groups: sums of the offsets
+	Puts        map[string][]int64 // of nodes: appends by duration
+	turn        int                // next topic without a group to ask for
+	refused     counters           // of nodes: refused messages
 }
 
 // counters holds the readings of counters by name, one for each broker: a broker that does not respond for a while changes no rates.
@@ -130,8 +132,12 @@ func NewWatcher(a *admin.Conn, h *History, known *KnownBrokers, interval time.Du
 // Changed begins a round that asks for everything, because somebody has changed the cluster with the console.
 func (w *Watcher) Changed() {
 	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.changedLocked()
+}
+
+func (w *Watcher) changedLocked() {
 	w.changes++
-	w.mu.Unlock()
 	select {
 	case w.again <- struct{}{}:
 	default:
@@ -146,6 +152,10 @@ func (w *Watcher) Run(ctx context.Context) {
 		began := time.Now()
 		w.ask(ctx)
 		took := time.Since(began)
+		if w.rest(ctx) && ctx.Err() == nil {
+			ticker.Reset(w.Interval)
+			continue
+		}
 		select {
 		case <-ctx.Done():
 			return
@@ -162,7 +172,7 @@ func (w *Watcher) Run(ctx context.Context) {
 // ask runs a round.
 func (w *Watcher) ask(ctx context.Context) {
 	w.mu.Lock()
-	changes, all, watched := w.changes, w.changes > w.seen, time.Since(w.read) < slowRounds*w.Interval
+	changes, all, watched := w.changes, w.changes > w.seen, w.watchedLocked()
 	w.mu.Unlock()
 	defer func() {
 		w.mu.Lock()
@@ -238,12 +248,16 @@ func (w *Watcher) forgetRemoved(ctx context.Context, s *Snapshot) {
 }
 
 // Snapshots returns the newest state of all clusters, and why it is not up to date. It waits a moment for the first round, and for the
-// one after a change, so that lists contain what was just created.
+// one after a change or a rest, so that lists contain what was just created.
 func (w *Watcher) Snapshots(ctx context.Context) ([]*Snapshot, error) {
 	timeout := time.After(w.RoundWait)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.read = time.Now()
+	if w.resting {
+		w.resting = false
+		w.changedLocked()
+	}
 	for waiting, changes := true, w.changes; waiting && w.seen < changes; {
 		round := w.round
 		w.mu.Unlock()
@@ -561,7 +575,7 @@ const (
 
 // Store adds the numbers of a snapshot to the history. Topics and groups have a series from the first message on.
 func (w *ClusterWatch) Store(h *History, s *Snapshot) {
-	add := func(name string, value float64) { h.add(s.Cluster+"/"+name, s.At, value) }
+	add := func(name string, value float64) { h.add(s.Cluster+"/"+name, w.restedSince, s.At, value) }
 	var in, out, failed float64
 	times := map[float64]int64{}
 	for i := range s.Nodes {
