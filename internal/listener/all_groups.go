@@ -25,7 +25,7 @@ type answer struct {
 // mergeFunc makes one response of at least one answer. The answers are sorted by group.
 type mergeFunc func([]answer) *remoting.Command
 
-// memberRequests concern the members of consumer and producer groups, which all brokers know. They succeed while some groups are down.
+// memberRequests concern the members of consumer and producer groups. They succeed while some groups are down.
 var memberRequests = map[int32]mergeFunc{
 	protocol.HeartBeat:              mergeHeartbeats,
 	protocol.UnregisterClient:       noneRefuses,
@@ -37,7 +37,7 @@ var memberRequests = map[int32]mergeFunc{
 // definitionRequests create, change or delete a topic or a consumer group. A tool sends them once for each address in the cluster.
 var definitionRequests = []int32{
 	protocol.UpdateAndCreateTopic, protocol.UpdateAndCreateTopicList, protocol.DeleteTopicInBroker, protocol.UpdateAndCreateSubscriptionGroup,
-	protocol.UpdateAndCreateSubscriptionGroupList, protocol.DeleteSubscriptionGroup, protocol.SetMessageRequestMode,
+	protocol.UpdateAndCreateSubscriptionGroupList, protocol.DeleteSubscriptionGroup,
 	protocol.DeleteTopicInBrokerList, protocol.DeleteSubscriptionGroupList,
 }
 
@@ -48,7 +48,7 @@ const slowGroupWait = 500 * time.Millisecond
 func (s *session) askMembersGroups(x *remoting.Exchange, now *snapshot, merge mergeFunc) {
 	s.notePresence(&x.Request)
 	isHeartbeat := x.Request.Code == protocol.HeartBeat
-	s.askAll(x, s.groupsOfMember(now), slowGroupWait, func(answers []answer) *remoting.Command {
+	s.askAll(x, s.groupsToAsk(x, now), slowGroupWait, func(answers []answer) *remoting.Command {
 		if isHeartbeat && !slices.ContainsFunc(answers, func(a answer) bool { return !a.refuses() }) {
 			s.forgetPresence()
 		}
@@ -61,6 +61,9 @@ func (s *session) askMembersGroups(x *remoting.Exchange, now *snapshot, merge me
 func (s *session) askAll(x *remoting.Exchange, groups []*group, patience time.Duration, merge mergeFunc) {
 	c := &collection{reply: x.ReplyTo(), merge: merge, patience: patience, missing: len(groups)}
 	for _, g := range groups {
+		if patience == 0 { // a heartbeat must not close the link while its answer is missing
+			s.use(g.name, x)
+		}
 		s.link(g.name).serve(diverted(x, func(resp *remoting.Command) { c.add(answer{g.name, detach(resp)}) }))
 	}
 }

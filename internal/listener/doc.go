@@ -38,6 +38,8 @@
 //   - A request that may have reached a broker is never sent again, because the broker might execute it twice. The
 //     exceptions are heartbeats and UNREGISTER_CLIENT, since repeating them is harmless (presence.go). A send that a
 //     stopping broker has refused without executing it goes to the next master (repeat.go).
+//   - In a cluster of more than three groups, a client is a member only at the groups that it needs (needs.go), and at
+//     those that it has used lately (membership.go). Each open link carries the client's heartbeats.
 //   - Brokers answer all requests about members, except while the pulls of a Java 4.9 client restart (lost_pulls.go).
 //   - The listener holds no lock while it calls a method of a peer or of a network connection.
 package listener

@@ -23,6 +23,8 @@ type link struct {
 	name    string               // of the group, or nameServerLink
 	peer    atomic.Pointer[peer] // not usable while requests wait
 	failing time.Time            // since when attempts to connect fail; used by the goroutine that connects
+	// keptUntil is the age of the client's connection until which the client stays a member. See session.use.
+	keptUntil atomic.Int64
 
 	mu         sync.Mutex
 	waiting    []waitingRequest
@@ -58,6 +60,16 @@ func (l *link) serve(x *remoting.Exchange) {
 		w.memory.Release()
 	}
 	p.serve(x)
+}
+
+// serveKept is serve for a copy from keep, on a goroutine that does not read the connection.
+func (l *link) serveKept(w waitingRequest) {
+	if p := l.connectFor(w); p != nil {
+		w.memory.Release()
+		p.serve(w.Exchange)
+		l.session.server.batch.flush()
+		l.session.conn.Flush()
+	}
 }
 
 // keep returns a copy of a request that stays valid. ok is false if there is no memory for it.

@@ -46,13 +46,15 @@ func (s *session) askNameServer(x *remoting.Exchange) {
 	}
 	// After the cut-over to a mirror, routes name brokers to which this listener does not lead.
 	keep := req.Flag&protocol.FlagInnerAddresses != 0 || local != nil && local.Redirects(code)
+	s.noteLookup(req)
+	isFuture := s.server.asksFutureRoute(req)
 	asked := diverted(x, func(resp *remoting.Command) {
 		own := *resp
 		own.Fields = slices.Clip(own.Fields)
 		own.Fields.Add(protocol.ListenerField, s.listener.cfg.Name)
 		if own.Code == protocol.Success && !keep {
 			var err error
-			if own.Body, err = s.advertiseIn(code, own.Body, dialect); err != nil {
+			if own.Body, err = s.advertiseIn(code, own.Body, dialect, isFuture); err != nil {
 				own = *router.RefusalOf(fmt.Errorf("read the response of the name server: %w", err))
 			}
 		}
@@ -68,11 +70,15 @@ func (s *session) askNameServer(x *remoting.Exchange) {
 	}
 }
 
-// advertiseIn returns the body of the response to a request with the advertised addresses.
-func (s *session) advertiseIn(code int32, body []byte, dialect javajson.Dialect) ([]byte, error) {
+// advertiseIn returns the body of the response to a request with the advertised addresses. For isFuture, see
+// trimFutureRoute.
+func (s *session) advertiseIn(code int32, body []byte, dialect javajson.Dialect, isFuture bool) ([]byte, error) {
 	switch code {
 	case protocol.GetRouteInfoByTopic:
 		return rewrite(body, dialect, func(data *protocol.TopicRouteData) {
+			if isFuture {
+				s.trimFutureRoute(data)
+			}
 			clear(data.FilterServerTable) // its keys are addresses of brokers
 			for i := range data.BrokerDatas {
 				s.advertise(&data.BrokerDatas[i])

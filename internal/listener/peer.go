@@ -31,6 +31,7 @@ type peer struct {
 
 	unflushed  atomic.Bool // it is in the batch
 	identified atomic.Bool // see session.identify
+	left       atomic.Bool // the client no longer needs the server
 }
 
 var errStopping = errors.New("the server stops, or opens its store again")
@@ -85,6 +86,14 @@ func (p *peer) closeWhenInvalid(next func()) {
 			next()
 		}
 	})
+}
+
+// leave is close for a server that the client no longer needs, and that should not wait for its return. p may be nil.
+func (p *peer) leave() {
+	if p != nil {
+		p.left.Store(true)
+		p.close()
+	}
 }
 
 // close ends the membership of the client at the server. p may be nil, or closed already. It does not wait for the network.

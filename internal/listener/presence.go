@@ -17,7 +17,7 @@ import (
 //
 // A new master inherits the members, but not their logins. Only a signed request lets it send transaction checks to a
 // producer that is idle. The repetition also serves brokers that inherit nothing: a restarted broker without replicas, and
-// a new broker group.
+// a broker group that the client has not needed before.
 type presence struct {
 	mu       sync.Mutex
 	requests []*remoting.Command
@@ -79,7 +79,8 @@ func (s *session) rejoin() {
 	if len(s.currentPresence()) == 0 {
 		return
 	}
-	for _, g := range s.groupsOfMember(s.server.directory.now.Load()) {
+	now := s.server.directory.now.Load()
+	for _, g := range s.groupsOfMember(now, s.neededGroups(now)) {
 		if l := s.link(g.name); g.to.addr != "" && !l.peer.Load().usable() {
 			l.connectFor(waitingRequest{})
 		}

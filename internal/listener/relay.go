@@ -35,7 +35,7 @@ var barrier = &remoting.Command{Code: protocol.OpenTunnel}
 // endLongPolls makes a former master answer the long polls of a connection, so that the client repeats them at once.
 var endLongPolls = &remoting.Command{Code: protocol.EndLongPolls}
 
-// clientLeft announces to a broker that the client has ended its connection, and that the listener has not failed.
+// clientLeft announces to a broker that the client has ended its connection or its use of that broker, and that the listener has not failed.
 var clientLeft = &remoting.Command{
 	Code:   protocol.EndLongPolls,
 	Header: header.Of(protocol.EndLongPollsHeader{ClientLeft: true}),
@@ -152,11 +152,15 @@ func (p *peer) ServeCommand(x *remoting.Exchange) {
 
 // closeRelay closes the connection soon. The last requests of a client are often oneway commits, which have to arrive first.
 func (p *peer) closeRelay() {
-	if p.session.conn.Closed() {
+	if p.session.conn.Closed() || p.left.Load() {
 		_ = p.relay.Oneway(clientLeft) // if it fails, the broker keeps the member a little longer
 		p.relay.Go(barrier, dialTimeout, func(*remoting.Command, error) { _ = p.relay.Close() })
 	} else if !p.relay.Closed() {
-		closing := time.AfterFunc(closeGrace, func() { _ = p.relay.Close() })
+		closing := time.AfterFunc(closeGrace, func() {
+			// A send that a broken link has held back must not arrive after the sends that follow it at the new master.
+			p.relay.DiscardUnsentOnClose()
+			_ = p.relay.Close()
+		})
 		p.relay.Go(endLongPolls, closeGrace, func(resp *remoting.Command, err error) {
 			if err == nil && resp.Code == protocol.Success {
 				closing.Reset(forwardGrace)

@@ -30,6 +30,10 @@ type NameServer interface {
 	Disconnect(*remoting.Conn)
 	// Redirects reports whether the response to a request with the code comes from another site.
 	Redirects(code int32) bool
+	// BrokersOf returns the names of the broker groups that have queues of a topic.
+	BrokersOf(topic string) []string
+	// KeepsNamespaces reports whether the brokers add the namespace of a request to its names.
+	KeepsNamespaces() bool
 }
 
 // Broker is a broker of this process.

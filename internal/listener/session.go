@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/budget"
@@ -23,7 +24,10 @@ type session struct {
 	localIP   netip.Addr           // the address at which the connection has arrived
 	tunnel    atomic.Pointer[peer] // nil: the session is no tunnel
 	presence  presence
+	needs     needs
 	lostPulls *lostPulls // nil unless the client may wait for the pulls of a former connection
+	// firstRequest is when the client has sent its first request message. Only the reader of the connection uses it.
+	firstRequest time.Time
 
 	mu    sync.Mutex
 	links map[string]*link // by group
@@ -51,7 +55,8 @@ func (s *session) serve(x *remoting.Exchange) {
 //
 // The main port can lead to several broker groups. If a request at that port has no broker name in its header, the
 // request code decides what happens:
-//   - Heartbeats, changes of topics and similar requests go to all broker groups (all_groups.go).
+//   - Heartbeats and other requests about members go to the broker groups that the client needs (membership.go).
+//   - Changes of topics and similar requests go to all broker groups (all_groups.go).
 //   - For a few other requests, the listener finds the broker name elsewhere, for example in the body.
 //   - The rest are refused.
 func (s *session) askBrokers(x *remoting.Exchange) error {
@@ -69,7 +74,12 @@ func (s *session) askBrokers(x *remoting.Exchange) error {
 	case len(groups) == 1:
 		s.link(groups[0].name).serve(x)
 	case req.Code == protocol.ViewMessageByID:
-		s.viewInGroups(x, s.groupsOfMember(now))
+		s.viewInGroups(x, s.groupsOfSlot(now))
+	case req.Code == protocol.SetMessageRequestMode:
+		if ofTopic := s.server.groupsOfTopicIn(req, now, groups); ofTopic != nil {
+			groups = ofTopic
+		}
+		s.askAll(x, groups, 0, allSucceed)
 	case slices.Contains(definitionRequests, req.Code):
 		s.askAll(x, groups, 0, allSucceed)
 	default:
@@ -92,7 +102,11 @@ func (s *session) askGroup(x *remoting.Exchange, now *snapshot, name []byte) err
 	if g == nil {
 		return s.server.unavailable("no broker group with the name %.127q is registered", name)
 	}
-	s.link(g.name).serve(x)
+	if s.server.choosesGroups(now) {
+		s.use(g.name, x).serveAmongMany(x)
+	} else {
+		s.link(g.name).serve(x)
+	}
 	return nil
 }
 
@@ -101,11 +115,11 @@ func (s *session) groupsOfPort(now *snapshot) []*group {
 	if s.slot == mainSlot {
 		return now.groups
 	}
-	return s.groupsOfMember(now)
+	return s.groupsOfSlot(now)
 }
 
-// groupsOfMember returns the groups at which heartbeats make this connection a member. The client has other connections for the other ports.
-func (s *session) groupsOfMember(now *snapshot) []*group {
+// groupsOfSlot returns the groups for which routes name the port of the session. The client has other connections for the other ports.
+func (s *session) groupsOfSlot(now *snapshot) []*group {
 	if s.listener.cfg.GroupPorts == 0 {
 		return now.groups
 	}
@@ -128,16 +142,19 @@ func (s *session) link(name string) *link {
 	return l
 }
 
+func (s *session) allLinks() []*link {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Values(s.links))
+}
+
 // close is called when the connection has ended.
 func (s *session) close() {
 	if ns := s.server.nameServer; ns != nil {
 		ns.Disconnect(s.conn)
 	}
 	s.tunnel.Load().close()
-	s.mu.Lock()
-	links := slices.Collect(maps.Values(s.links))
-	s.mu.Unlock()
-	for _, l := range links {
+	for _, l := range s.allLinks() {
 		l.peer.Load().close()
 	}
 }

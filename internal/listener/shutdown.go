@@ -6,8 +6,6 @@ package listener
 import (
 	"context"
 	"errors"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -58,11 +56,8 @@ func (s *Server) Shutdown(ctx context.Context) error {
 // endLongPolls makes the brokers answer the long polls of the session, and tells them that the client moves to another
 // server. It does not block.
 func (s *session) endLongPolls() {
-	s.mu.Lock()
-	links := slices.Collect(maps.Values(s.links))
-	s.mu.Unlock()
 	peers := []*peer{s.tunnel.Load()}
-	for _, l := range links {
+	for _, l := range s.allLinks() {
 		if l.name != nameServerLink {
 			peers = append(peers, l.peer.Load())
 		}

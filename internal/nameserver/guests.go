@@ -6,6 +6,7 @@ package nameserver
 import (
 	"maps"
 
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -22,6 +23,24 @@ func (s *Server) Disconnect(conn *remoting.Conn) { s.connClosed(conn, nil) }
 func (s *Server) Redirects(code int32) bool {
 	to := s.redirector.now.Load()
 	return !to.To.IsZero() && (to.Complete || code == protocol.GetRouteInfoByTopic)
+}
+
+// KeepsNamespaces reports whether a registered broker adds the namespace of a request to its names.
+func (s *Server) KeepsNamespaces() bool { return s.table.namespaceMode() == namespace.On }
+
+// BrokersOf returns the names of the groups that have registered queues of a topic.
+func (s *Server) BrokersOf(topic string) []string {
+	s.table.mu.RLock()
+	defer s.table.mu.RUnlock()
+	p := s.table.topics[topic]
+	if p == nil {
+		return nil
+	}
+	names := make([]string, len(p.queues))
+	for i := range p.queues {
+		names[i] = p.queues[i].BrokerName
+	}
+	return names
 }
 
 // Brokers returns the registered addresses of all groups by broker id.

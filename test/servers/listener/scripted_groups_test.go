@@ -20,6 +20,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/goddard-mq/goddard/internal/listener"
+	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/testcluster/testsite"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -121,7 +122,11 @@ func startScripted(t *testing.T, brokers ...*scriptedBroker) *scriptedSite {
 
 // setMaster starts a broker at a new address, and makes it the master of a group.
 func (s *scriptedSite) setMaster(group string, b *scriptedBroker) {
-	l, err := s.Process("10.7.0.2").Listen(s.t.Context(), "tcp", "10.7.0.2:0")
+	s.setMasterOn("10.7.0.2", group, b)
+}
+
+func (s *scriptedSite) setMasterOn(host, group string, b *scriptedBroker) {
+	l, err := s.Process(host).Listen(s.t.Context(), "tcp", host+":0")
 	check(s.t, err)
 	conns := remoting.NewServer(b, remoting.DefaultConfig())
 	go func() { _ = conns.Serve(l) }()
@@ -333,6 +338,49 @@ func TestLateAnswerOfAGroupIsDropped(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		if next.requests() == "" {
 			t.Error("the late refusal has ended the membership of the client")
+		}
+	})
+}
+
+func TestListenerFollowsAMasterThatItCannotReach(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		old, next := &scriptedBroker{}, &scriptedBroker{}
+		s := startScripted(t, old)
+		w := s.connect(balancer)
+		w.want(ok, heartbeat("member"))
+
+		heal := s.Cut(virtual.Between("10.7.0.1", "10.7.0.2"))
+		stuck := make(chan int32, 2)
+		for _, req := range []*remoting.Command{pull("broker-a", 0), send("broker-a", "held-back")} {
+			w.Go(req, time.Minute, func(resp *remoting.Command, err error) {
+				if err == nil {
+					stuck <- resp.Code
+				}
+			})
+		}
+		connecting := s.connect(balancer)
+		waited := make(chan bool, 1)
+		connecting.Go(send("broker-a", "waits"), time.Minute, func(resp *remoting.Command, err error) {
+			waited <- err == nil && resp.Code == ok
+		})
+		time.Sleep(time.Second)
+
+		s.setMasterOn("10.7.0.3", "broker-a", next)
+		testrun.Within(t, 1200*time.Millisecond, "the requests on the dead connection fail", func() bool { return len(stuck) == 2 })
+		if code := <-stuck; code != protocol.ServiceNotAvailable {
+			t.Errorf("a request on the dead connection gets the code %d", code)
+		}
+		if !<-waited {
+			t.Error("a send that has waited for a connection does not go to the new master")
+		}
+		w.want(ok, send("broker-a", "later"))
+		if got := next.requests(); !strings.Contains(got, "HEART_BEAT") || !strings.HasSuffix(got, "later") {
+			t.Errorf("the new master has received %q", got)
+		}
+		heal()
+		time.Sleep(5 * time.Second)
+		if got := old.requests(); strings.Contains(got, "held-back") {
+			t.Errorf("a send has reached the former master after a later one has reached the new master: %q", got)
 		}
 	})
 }
