@@ -157,6 +157,7 @@ func assemble(cfg Config, s *storage) *Controller {
 		leaderWatch: &leaderWatch{log: log, view: v},
 		membership:  c.membership,
 		health:      health,
+		linkGuard:   &linkGuard{log: log, view: v, consensus: c.consensus, outbox: c.outbox, health: health},
 		elections:   c.elections,
 		upgrades:    c.upgrades,
 		placer:      c.placer,

@@ -200,15 +200,15 @@ func (c *Controller) Unready() []string {
 		return []string{fmt.Sprintf("has waited %s for its disk", c.stalls.waited.Truncate(time.Second))}
 	}
 	// If there is a leader, the other servers can use the address, and only this machine cannot.
-	if c.view.leader == 0 && c.locator.lost.Load() {
+	if !c.view.lostLeaderLocked() {
+		return nil
+	}
+	if c.locator.lost.Load() {
 		return []string{fmt.Sprintf("no leader: the other servers use the address %s for this one, "+
 			"but it does not answer there. If it has a new one, start it with that in --join or --advertise",
 			c.view.addr)}
 	}
-	if c.view.leader == 0 {
-		return []string{"no leader: less than half of the controllers can be reached"}
-	}
-	return nil
+	return []string{"no leader: less than half of the controllers can be reached"}
 }
 
 // Shutdown does nothing, because Run stops when its context ends.

@@ -58,6 +58,7 @@
 //	elections       elects masters
 //	copyNotes       stores which groups need two copies, and which brokers have the last copy of old messages
 //	healthGuard     regularly checks which servers work much worse than the others
+//	linkGuard       regularly checks which servers cannot reach each other
 //	upgrades        allows a newer version of the data format when an upgrade is finished
 //	placer          places broker groups on servers
 //	sharedMetadata  reads and changes topics, consumer groups, settings and users
@@ -67,6 +68,10 @@
 // Each broker reports the health of its machine in its heartbeats (broker/replica/role/vitals.go), and health.Judge
 // finds the impaired servers. The leader moves the master role away from them, and advises each master which replicas
 // to count as in sync (verdict.go).
+//
+// Package cluster/reach finds the broken links between running servers. The master role and the lead of the controllers
+// move to servers that all others reach. Meanwhile, a server that misses a master sends its clients away
+// (broken_links.go).
 //
 // A master that loses contact with all its followers may itself be at fault. Messages that it accepted alone would then
 // exist only on a faulty server. So producers wait until the controllers agree that the followers are gone
@@ -105,6 +110,7 @@
 //
 // Elections and placement:
 //
+//   - How are the candidates ranked? See Liveness.compareCandidates.
 //   - Which broker becomes the first master of a group? See Liveness.chooseFirst.
 //   - Which broker becomes the master after a power cut? See Liveness.allLostMemory.
 //   - What if the controller's process was paused, and has missed heartbeats? See Liveness.Check.

@@ -36,6 +36,7 @@ func (qs *queries) clusterStateLocked(now time.Time) *protocol.ClusterState {
 		s.Leader = qs.view.leaderAddrLocked()
 	}
 	s.Impaired = qs.view.impairmentsLocked()
+	s.BrokenLinks = qs.view.brokenLinksLocked()
 	addrs := map[string]string{} // by id
 	for _, n := range qs.view.nodesLocked() {
 		addrs[nodeName(n.ID)] = n.Addr
@@ -121,6 +122,10 @@ var (
 			"measurement, in the unit of the cause. "+
 			"Reported by the controller leader, and by controllers that know no leader.",
 		[]string{"cluster", "server", "cause"}, nil)
+	brokenLinkMetric = prometheus.NewDesc("goddard_controller_link_broken",
+		"Exists only while the server in the label from cannot reach the server in the label to, although both run. "+
+			"The value is 1. Reported by the controller leader, and by controllers that know no leader.",
+		[]string{"cluster", "from", "to"}, nil)
 	incompleteMetric = prometheus.NewDesc("goddard_controller_group_incomplete_brokers",
 		"In-sync brokers of a group that lack old or tiered messages which another replica has. "+
 			"Reported by the controller leader, and by controllers that know no leader.",
@@ -146,6 +151,7 @@ func (healthCollector) Describe(out chan<- *prometheus.Desc) {
 	out <- brokersMetric
 	out <- incompleteMetric
 	out <- impairedMetric
+	out <- brokenLinkMetric
 }
 
 // Collect implements prometheus.Collector.
@@ -170,6 +176,9 @@ func (c healthCollector) Collect(out chan<- prometheus.Metric) {
 	for _, i := range s.Impaired {
 		out <- prometheus.MustNewConstMetric(impairedMetric, prometheus.GaugeValue, float64(i.Value), s.Cluster,
 			i.Server, i.Cause)
+	}
+	for _, link := range s.BrokenLinks {
+		flag(brokenLinkMetric, true, s.Cluster, link.From, link.To)
 	}
 	for _, g := range s.Groups {
 		flag(hasMasterMetric, g.HasMaster(), g.Cluster, g.Name)

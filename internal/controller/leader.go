@@ -22,6 +22,7 @@ type driver struct {
 	leaderWatch *leaderWatch
 	membership  *membership
 	health      *healthGuard
+	linkGuard   *linkGuard
 	elections   *elections
 	upgrades    *upgrades
 	placer      *placer
@@ -64,6 +65,7 @@ func (d *driver) tick(now time.Time) {
 	v.live.Check(now, v.checkIntervalLocked())
 	v.live.Place(v.state.Placement)
 	d.health.judgeLocked(now)
+	d.linkGuard.updateLocked(now)
 	d.elections.planHandoverLocked(now)
 	leader := v.leader
 	v.mu.Unlock()
@@ -71,6 +73,7 @@ func (d *driver) tick(now time.Time) {
 	if !d.consensus.self {
 		return
 	}
+	d.linkGuard.checkLead(now)
 	if trust := d.health.checkLead(now); trust {
 		d.elections.checkMasters(now)
 		d.copies.check(now)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/cluster/health"
 	"github.com/goddard-mq/goddard/internal/cluster/lease"
+	"github.com/goddard-mq/goddard/internal/cluster/reach"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -82,6 +83,8 @@ type Liveness struct {
 	verdict health.Verdict
 	// judged is the time at which Judge last renewed verdict.
 	judged time.Time
+	// reach knows the broken links between the servers. It names a server as serverOf does.
+	reach *reach.Map
 	// lone holds the requests of masters to continue without followers, see Keep. The key is the name of the group.
 	lone map[string]*loneMaster
 
@@ -159,6 +162,7 @@ func NewLiveness() *Liveness {
 		copying:    map[string]bool{},
 		successors: map[brokerKey]time.Time{},
 		lone:       map[string]*loneMaster{},
+		reach:      reach.New(""),
 	}
 }
 
@@ -487,12 +491,10 @@ func (l *Liveness) Choose(now time.Time, g *Group, except int64) (*Elect, error)
 // remains. The criteria are, in this order:
 //
 //  1. A heartbeat of the broker has arrived.
-//  2. The broker is the most complete, and has the best health and the longest log, see compareCandidates.
-//  3. The broker has not announced that it stops.
-//  4. The broker has the lowest priority value.
-//  5. The placement prefers the broker.
-//  6. The broker's server has the fewest masters.
-//  7. The broker has the lowest id.
+//  2. The broker ranks first in compareCandidates.
+//  3. The placement prefers the broker.
+//  4. The broker's server has the fewest masters.
+//  5. The broker has the lowest id.
 func (l *Liveness) best(now time.Time, g *Group, from []*Replica, except int64) *Replica {
 	from = slices.DeleteFunc(slices.Clone(from), func(r *Replica) bool { return r.ID == except })
 	if len(from) == 0 {
@@ -508,8 +510,6 @@ func (l *Liveness) best(now time.Time, g *Group, from []*Replica, except int64) 
 		}
 		return cmp.Or(
 			l.compareCandidates(now, g, a, b),
-			cmp.Compare(x.stopRank(), y.stopRank()),
-			cmp.Compare(x.Priority, y.Priority),
 			cmp.Compare(l.preference(g, a), l.preference(g, b)),
 			cmp.Compare(l.masters[serverOf(a)], l.masters[serverOf(b)]),
 			cmp.Compare(a.ID, b.ID),

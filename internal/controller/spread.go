@@ -28,8 +28,9 @@ type Handover struct {
 
 // Spread returns the next planned switch of a master, or nil if there is none now. It must be called regularly.
 //
-// The switches spread the masters over the servers, so that all servers accept messages. isBetter decides where a
-// master role should go. A switch away from an unhealthy master comes before all others (see planHealthSwitch).
+// The switches follow the priorities, and spread the masters over the servers, so that all servers accept messages.
+// isBetter decides where a master role should go.
+// A switch away from an unhealthy or unreached master comes before all others (see planHealthSwitch).
 func (l *Liveness) Spread(now time.Time, groups []*Group) (next *Handover) {
 	clear(l.masters)
 	clear(l.copying)
@@ -46,7 +47,8 @@ func (l *Liveness) Spread(now time.Time, groups []*Group) (next *Handover) {
 		}
 	}
 	var healthSwitch *Handover
-	fewest := 0
+	var lowest int32 // The priority value of the next master.
+	fewest := 0      // The number of masters on its server.
 	for _, g := range groups {
 		healthSwitch = cmp.Or(healthSwitch, l.planHealthSwitch(now, g))
 		for _, r := range g.Replicas {
@@ -73,23 +75,23 @@ func (l *Liveness) Spread(now time.Time, groups []*Group) (next *Handover) {
 				since = now
 				l.successors[key] = now
 			}
-			if n := l.masters[serverOf(r)]; now.Sub(since) >= wait && (next == nil || n < fewest) {
-				next, fewest = &Handover{Group: g.Name, Epoch: g.Epoch, To: r.ID}, n
+			priority, n := l.contactOf(now, g, r).Priority, l.masters[serverOf(r)]
+			if now.Sub(since) >= wait && (next == nil || priority < lowest || priority == lowest && n < fewest) {
+				next, lowest, fewest = &Handover{Group: g.Name, Epoch: g.Epoch, To: r.ID}, priority, n
 			}
 		}
 	}
 	return cmp.Or(healthSwitch, next)
 }
 
-// isBetter reports whether a broker can become the master of its group at once, is healthy, and either the server of the present master
-// has at least two masters more, or the placement prefers the broker. Operators can prefer the present one by its priority. A server that still copies other groups is
-// not better: its network or disk may be fully used.
+// isBetter reports whether a broker should replace the master of its group. It must be healthy, and able to take over at
+// once. Then the better priority decides, and among equal priorities the spread of the masters.
 func (l *Liveness) isBetter(now time.Time, g *Group, r *Replica) bool {
 	master := g.Replica(g.Master)
 	if master == nil || master == r || !g.IsInSync(r.ID) || r.Suspect != "" {
 		return false
 	}
-	old, next := l.contactOf(now, g, master), l.contactOf(now, g, r)
+	next := l.contactOf(now, g, r)
 	if next.stopped {
 		return false // its server has few masters only because it is draining
 	}
@@ -105,6 +107,14 @@ func (l *Liveness) isBetter(now time.Time, g *Group, r *Replica) bool {
 	if l.masterLeaves(g) && l.preference(g, r) < 2 {
 		return true
 	}
+	// A link that was broken may break again, and would drive the master away again. A server that still copies other
+	// groups may have no network or disk capacity left.
+	if l.reach.OnProbation(now, serverOf(r)) || l.copying[r.Server] || l.outranks(now, g, master, r) {
+		return false
+	}
+	if l.outranks(now, g, r, master) {
+		return l.preference(g, r) < 2 // A broker that is being moved off its server would hand the role back.
+	}
 	// If every server has every group, no group has a preferred master. A master role then moves from server A to
 	// server B if A has at least two more masters than B. So 3 and 1 masters become 2 and 2, but 2 and 1 stay as they
 	// are. Each move makes the difference smaller, so masters never move back and forth.
@@ -115,7 +125,12 @@ func (l *Liveness) isBetter(now time.Time, g *Group, r *Replica) bool {
 		// same group, and two servers may have no group in common.
 		wanted = l.preference(g, r) == 0
 	}
-	return wanted && next.Priority <= old.Priority && !l.copying[r.Server]
+	return wanted
+}
+
+// outranks reports whether broker a has a better brokerElectionPriority than broker b.
+func (l *Liveness) outranks(now time.Time, g *Group, a, b *Replica) bool {
+	return l.contactOf(now, g, a).Priority < l.contactOf(now, g, b).Priority
 }
 
 // serverOf returns a text that is the same for all brokers of a server.

@@ -24,6 +24,8 @@ func (el *elections) resignationLocked(now time.Time, g *Group, q *protocol.Elec
 	switch record := el.view.live.verdict[serverOf(master)]; {
 	case q.Stops:
 		return "its server is stopping"
+	case el.view.live.reach.Unreached(serverOf(master)):
+		return "another server cannot reach its server"
 	case record.Impaired || record.Acute:
 		return "its server is impaired: " + string(record.Cause)
 	case el.view.live.contactOf(now, g, master).Full:
@@ -31,6 +33,9 @@ func (el *elections) resignationLocked(now time.Time, g *Group, q *protocol.Elec
 	case el.view.live.timeOf(now, g).healthSwitch != nil:
 		return "its disk fills up, or its followers get nothing from it"
 	case el.next != nil && el.next.Group == g.Name:
+		if next := g.Replica(el.next.To); next != nil && el.view.live.outranks(now, g, next, master) {
+			return "another broker has a better brokerElectionPriority"
+		}
 		return "masters are spread over the servers"
 	}
 	return ""

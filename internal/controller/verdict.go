@@ -75,26 +75,33 @@ func (l *Liveness) Judge(now time.Time, s *State, self string) bool {
 	return true
 }
 
-// handicap is the degree to which a broker is unfit to be the master. A higher value is worse.
+// handicap is the degree to which a broker is unfit to be the master. A higher value is worse. A broker that is both
+// impaired and unreached has the sum of the two.
 type handicap int
 
 const (
-	healthy  handicap = iota
-	impaired          // The broker's server works much worse than the other servers.
-	disabled          // The broker cannot store messages, or cannot read them.
+	healthy   handicap = 0
+	impaired  handicap = 1 // The broker's server works much worse than the other servers.
+	unreached handicap = 2 // A running server cannot reach the broker's server.
+	disabled  handicap = 4 // The broker cannot store messages, or cannot read them.
 )
 
-// handicapOf rates a broker as healthy, impaired (its server works much worse than the others) or disabled (it cannot
-// store or cannot read messages). It uses the last health check of the broker's server, and the broker's last
-// heartbeat.
+// handicapOf rates a broker. It uses the last health check of the broker's server, the links that lead to that server,
+// and the broker's last heartbeat.
 func (l *Liveness) handicapOf(now time.Time, g *Group, r *Replica) handicap {
-	switch record := l.verdict[serverOf(r)]; {
-	case record.Disabled() || l.contactOf(now, g, r).Full:
+	server := serverOf(r)
+	record := l.verdict[server]
+	if record.Disabled() || l.contactOf(now, g, r).Full {
 		return disabled
-	case record.Impaired:
-		return impaired
 	}
-	return healthy
+	rating := healthy
+	if record.Impaired {
+		rating += impaired
+	}
+	if l.reach.Unreached(server) {
+		rating += unreached
+	}
+	return rating
 }
 
 // healthier reports whether broker a is healthier than broker b. The broker with the better rating wins (see
@@ -107,8 +114,8 @@ func (l *Liveness) healthier(now time.Time, g *Group, a, b *Replica) bool {
 	if ratingA != ratingB || ratingA == disabled {
 		return ratingA < ratingB
 	}
-	// Both brokers are healthy, or both are impaired. Broker a then wins if b is above its disk usage limit, and a is
-	// at least 3 percentage points below its own limit.
+	// Both brokers have the same rating. Broker a then wins if b is above its disk usage limit, and a is at least 3
+	// percentage points below its own limit.
 	//
 	// Equal ratings can hide a nearly full disk, because health.Judge never rates half or more of the servers as
 	// impaired. For example, if two of three servers lack space, at least one of those two is still rated healthy.
@@ -244,6 +251,11 @@ func (l *Liveness) checkDesignated(now time.Time, g *Group, r *Replica) error {
 	if master == nil || !l.Alive(now, g, master) || !l.healthier(now, g, master, r) {
 		return nil
 	}
+	if l.reach.Unreached(serverOf(r)) && !l.reach.Unreached(serverOf(master)) {
+		return protocol.Errorf(protocol.ControllerElectMasterFailed,
+			"another server cannot reach broker %d of group %s, so it would hand the group back: see 'goddard status'",
+			r.ID, g.Name)
+	}
 	cause := health.FullDisk
 	if record := l.verdict[serverOf(r)]; record.Impaired || record.Acute {
 		cause = record.Cause
@@ -253,18 +265,33 @@ func (l *Liveness) checkDesignated(now time.Time, g *Group, r *Replica) error {
 			"see 'goddard cluster describe'", r.ID, g.Name, cause)
 }
 
-// compareCandidates compares two members of the in-sync set by their holdings, health and ends of the log. The result
-// is negative if the first replica would be the better master, and positive if the second would.
+// compareCandidates compares two members of the in-sync set. The result is negative if the first replica would be the
+// better master, and positive if the second would. The criteria are, in this order:
+//
+//  1. The broker has the most old messages.
+//  2. The broker can store messages, all servers reach it, and it has the best health. See preferable.
+//  3. The broker has not announced that it stops.
+//  4. No link to the broker's server has been broken recently.
+//  5. The broker has the lowest priority value.
+//  6. The broker has the longest log.
+//
+// Planned switches follow the same order (planHealthSwitch and isBetter), so none of them undoes an election.
 func (l *Liveness) compareCandidates(now time.Time, g *Group, a, b *Replica) int {
 	x, y := l.contactOf(now, g, a), l.contactOf(now, g, b)
 	byLog := cmp.Or(cmp.Compare(y.Epoch, x.Epoch), cmp.Compare(y.LogEnd, x.LogEnd))
-	byHoldings := l.compareHoldings(now, g, a, b)
 	byHealth := 0
 	if l.preferable(now, g, a, b) {
 		byHealth = -1
 	} else if l.preferable(now, g, b, a) {
 		byHealth = 1
 	}
+	byFitness := cmp.Or(
+		l.compareHoldings(now, g, a, b),
+		byHealth,
+		cmp.Compare(x.stopRank(), y.stopRank()),
+		cmp.Compare(l.probationRank(now, a), l.probationRank(now, b)),
+		cmp.Compare(x.Priority, y.Priority),
+	)
 	// Normally every in-sync replica has all acknowledged messages, so the end of the log counts last. But if any
 	// broker of the group has allAckInSyncStateSet=false, a shorter log may lack acknowledged messages. Then choose by
 	// the end of the log first.
@@ -272,9 +299,17 @@ func (l *Liveness) compareCandidates(now time.Time, g *Group, a, b *Replica) int
 	// r.Lease identifies such a broker, because only with that setting does a master need a lease: a permission to
 	// acknowledge messages for a limited time.
 	if slices.ContainsFunc(g.Replicas, func(r *Replica) bool { return r.Lease }) {
-		return cmp.Or(byLog, byHoldings, byHealth)
+		return cmp.Or(byLog, byFitness)
 	}
-	return cmp.Or(byHoldings, byHealth, byLog)
+	return cmp.Or(byFitness, byLog)
+}
+
+// probationRank returns 1 if a link to the broker's server has been broken recently, and otherwise 0.
+func (l *Liveness) probationRank(now time.Time, r *Replica) int {
+	if l.reach.OnProbation(now, serverOf(r)) {
+		return 1
+	}
+	return 0
 }
 
 // MissesMajority reports whether this controller has recently stopped receiving the heartbeats of most servers. It is

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/cluster/reach"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -56,6 +57,7 @@ func newView(cfg *Config, id uint64) *view {
 		book:       addressBook{moved: map[uint64]move{}, hints: map[uint64]string{}},
 		listed:     map[string]int64{},
 	}
+	v.live.reach = reach.New(nodeName(id))
 	if host, _, err := net.SplitHostPort(cfg.Addr); err == nil && host != "" {
 		v.addr = cfg.Addr
 	}
@@ -97,6 +99,15 @@ const leaderSilence = electionTicks * tick
 func (v *view) hasLeaderLocked() bool {
 	return v.isLeader || v.leader != 0 && time.Since(v.leaderHeard) <= leaderSilence
 }
+
+// lostLeaderLocked reports whether raft has given up the leader. For a controller without a vote, it reports whether a
+// voter would have done so by now.
+func (v *view) lostLeaderLocked() bool {
+	return v.leader == 0 || !v.votesLocked() && time.Since(v.leaderHeard) > 2*leaderSilence
+}
+
+// votesLocked reports whether this controller is a voter. A leader that is being removed still counts as one.
+func (v *view) votesLocked() bool { return v.isLeader || slices.Contains(v.voters, v.id) }
 
 func (v *view) leaderAddrLocked() string {
 	i := slices.IndexFunc(v.state.Nodes, func(n Node) bool { return n.ID == v.leader })

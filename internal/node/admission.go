@@ -61,8 +61,8 @@ func (n *node) leaderlessContact() admission.Contact {
 // evictionInterval is the time between two checks of whether clients should move to another server.
 const evictionInterval = time.Second
 
-// startEviction closes connections while this server is cut off from its cluster or has a slow link. It covers the
-// clients that use the whole cluster through this server: those of the listeners, and all gRPC and Kafka clients.
+// startEviction closes connections while this server is cut off from its cluster or a master, or has a slow link. It
+// covers the clients that use the whole cluster through this server: those of the listeners, and all gRPC and Kafka clients.
 func (n *node) startEviction(c *controller.Controller) {
 	if n.proxy == nil && n.kafka == nil && len(n.ports.listeners) == 0 {
 		return
@@ -74,6 +74,8 @@ func (n *node) startEviction(c *controller.Controller) {
 			contact := admission.Full
 			if _, hasLeader := c.Masters(); !hasLeader {
 				contact = n.leaderlessContact()
+			} else if len(c.MissedMasters()) > 0 {
+				contact = admission.Partial
 			}
 			openedBefore := eviction.Update(time.Now(), contact, c.HasSlowLink())
 			if openedBefore.IsZero() {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/cluster/clock"
+	"github.com/goddard-mq/goddard/internal/cluster/reach"
 	"github.com/goddard-mq/goddard/internal/transport/identity"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -31,7 +32,7 @@ func (n *node) startClock(ctx context.Context) error {
 	}
 	peers := clock.Peers{
 		Self: n.identity().ID,
-		Ask:  func(ctx context.Context, addr string) (clock.Reading, error) { return readClock(ctx, client, addr) },
+		Ask:  func(ctx context.Context, addr string) (clock.Reading, error) { return n.readClock(ctx, client, addr) },
 		Addrs: func() []string {
 			if c := n.self.controller.Load(); c != nil {
 				return c.Peers()
@@ -53,20 +54,30 @@ func (n *node) startClock(ctx context.Context) error {
 	return nil
 }
 
-// readClock asks another server for its times.
-func readClock(ctx context.Context, client *remoting.Client, addr string) (r clock.Reading, err error) {
+// readClock asks another server for its times. The request is also the probe of the link to that server.
+func (n *node) readClock(ctx context.Context, client *remoting.Client, addr string) (clock.Reading, error) {
+	began := time.Now()
+	id, err := askIdentity(ctx, client, addr)
+	if c := n.self.controller.Load(); c != nil {
+		c.NoteProbe(addr, id.ID, reach.Probe{Began: began, Ended: time.Now(), Answered: err == nil, Report: id.LinkReport})
+	}
+	r := clock.Reading{Server: id.ID, Machine: time.UnixMicro(id.MachineTime)}
+	if id.AgreedTime != 0 {
+		r.Agreed = time.UnixMicro(id.AgreedTime)
+	}
+	return r, err
+}
+
+// askIdentity asks another server who it is.
+func askIdentity(ctx context.Context, client *remoting.Client, addr string) (id protocol.ServerIdentity, err error) {
 	conn, err := client.Conn(ctx, addr)
 	if err != nil {
-		return r, err
+		return id, err
 	}
 	resp, err := conn.Call(ctx, &remoting.Command{Code: protocol.GetServerIdentity})
 	if err != nil {
 		client.Retire(addr, conn) // the machine may be gone without closing the connection
-		return r, err
+		return id, err
 	}
-	id, err := identity.Decode(resp)
-	if r.Server, r.Machine = id.ID, time.UnixMicro(id.MachineTime); id.AgreedTime != 0 {
-		r.Agreed = time.UnixMicro(id.AgreedTime)
-	}
-	return r, err
+	return identity.Decode(resp)
 }

@@ -117,6 +117,9 @@ func (n *node) clusterFaults() []string {
 	if c.HasSlowLink() {
 		faults = append(faults, "the link to the other servers is slow")
 	}
+	if groups := c.MissedMasters(); len(groups) > 0 {
+		faults = append(faults, "this server cannot reach the master of "+strings.Join(groups, ", ")+", but another one can")
+	}
 	return faults
 }
 

@@ -77,7 +77,11 @@ func (n *node) identityRoutes() []router.Route {
 	return []router.Route{n.keyedGate().OriginRoute(), {
 		Code: protocol.GetServerIdentity, Name: "GET_SERVER_IDENTITY", Access: router.Get.On(router.Cluster),
 		Handle: func(*remoting.Exchange) (*remoting.Command, error) {
-			return &remoting.Command{Header: header.Of(n.identity())}, nil
+			id := n.identity()
+			if c := n.self.controller.Load(); c != nil {
+				id.LinkReport = c.LinkReport(n.cfg.Broker != nil && len(n.health.notServing()) == 0)
+			}
+			return &remoting.Command{Header: header.Of(id)}, nil
 		},
 	}}
 }

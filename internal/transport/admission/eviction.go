@@ -26,8 +26,8 @@ type Contact int32
 // These are the degrees of contact.
 const (
 	Isolated Contact = iota // The server is cut off from the controllers' leader, or no master works.
-	Partial                 // There seems to be no leader, and the server reaches some working masters.
-	Full                    // The server reaches the leader, or a working master of each broker group.
+	Partial                 // The server reaches only some of the masters.
+	Full                    // The server serves all broker groups, or no other server does better.
 )
 
 // Eviction decides which connections a server closes, so that their clients move to a healthy server.

@@ -40,7 +40,7 @@ type Config struct {
 	ControllerCluster string   // id of the cluster of the controllers, see protocol.ControllerClusterField; "": any
 	MinInSync         int32    `rmq:"minInSyncReplicas,min=0"`
 	AllAck            bool     `rmq:"allAckInSyncStateSet,restart"`
-	Priority          int32    `rmq:"brokerElectionPriority"` // of brokers whose logs are equally long, the one with the lowest number is elected
+	Priority          int32    `rmq:"brokerElectionPriority"` // of healthy and complete brokers, the one with the lowest number is the master
 
 	// MoveAfter is how long this server may be impaired before the controllers move its replicas. 0 means never.
 	MoveAfter time.Duration `rmq:"moveReplicasWhenImpairedFor,ms,min=0"`
