@@ -65,6 +65,7 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 			Background: b.background,
 			Sender:     b.sender,
 			Producers:  b.members,
+			Relay:      &clients.ReplyRelay{Broker: b.cfg.Load().Identity.Name, Locator: b.newLocator(), Client: b.client},
 		},
 		pull:  &clients.PullHandler{Reader: b.newReader(d.Pacer), Connections: b.connections},
 		rates: b.rates,

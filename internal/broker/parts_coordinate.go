@@ -25,14 +25,7 @@ func (b *Broker) createCoordinator(_ context.Context, d *Deps) error {
 	id := b.cfg.Load().Identity
 	h := &clients.CoordinatedHandler{State: b.state, Background: b.background}
 	saved, notes := coordinate.OpenSaved(b.mapDeps(d)), coordinate.OpenNotes(b.mapDeps(d))
-	locator := &coordinator.Locator{Cluster: id.Cluster, Fetch: func(ctx context.Context) (*protocol.ClusterInfo, error) {
-		resp, err := response.Check(b.nameServers.Call(ctx, &remoting.Command{Code: protocol.GetBrokerClusterInfo}))
-		if err != nil {
-			return nil, err
-		}
-		info := new(protocol.ClusterInfo)
-		return info, javajson.Unmarshal(resp.Body, info)
-	}}
+	locator := b.newLocator()
 	h.Coordinator = coordinate.New(coordinate.Deps{
 		Logger:     b.log,
 		Background: b.background,
@@ -151,4 +144,17 @@ func (b *Broker) coordinatedRoutes() []router.Route {
 		{Code: protocol.DescribeCoordinatedGroup, Name: "describe coordinated group", Access: view, Handle: h.Describe, Pool: pool},
 		{Code: protocol.ListCoordinatedGroups, Name: "list coordinated groups", Access: view, Handle: h.List, Pool: b.pools.Stats},
 	}
+}
+
+// newLocator returns a Locator for the masters of this broker's cluster.
+func (b *Broker) newLocator() *coordinator.Locator {
+	fetch := func(ctx context.Context) (*protocol.ClusterInfo, error) {
+		resp, err := response.Check(b.nameServers.Call(ctx, &remoting.Command{Code: protocol.GetBrokerClusterInfo}))
+		if err != nil {
+			return nil, err
+		}
+		info := new(protocol.ClusterInfo)
+		return info, javajson.Unmarshal(resp.Body, info)
+	}
+	return &coordinator.Locator{Cluster: b.cfg.Load().Identity.Cluster, Fetch: fetch}
 }

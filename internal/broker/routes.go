@@ -97,6 +97,13 @@ func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 			Pool:   b.pools.Reply,
 		},
 		{
+			Code:   protocol.PushReplyMessageToClient,
+			Name:   "relayed reply",
+			Access: router.Internal.On(router.Cluster),
+			Handle: h.reply.ServeRelayed,
+			Pool:   b.pools.Reply,
+		},
+		{
 			Code:   protocol.QueryMessage,
 			Name:   "query",
 			Access: router.Sub.On(router.Topic),

@@ -108,7 +108,7 @@ const (
 	ResumeCheckHalfMessage               int32 = 323    // sent from admin to broker
 	SendReplyMessage                     int32 = 324    // sent from consumer to broker
 	SendReplyMessageV2                   int32 = 325    // sent from consumer to broker
-	PushReplyMessageToClient             int32 = 326    // sent from broker to producer
+	PushReplyMessageToClient             int32 = 326    // sent from broker to producer; in Goddard also to another master
 	AddWritePermOfBroker                 int32 = 327    // sent from admin to name server
 	GetAllProducerInfo                   int32 = 328    // sent from admin to broker
 	DeleteExpiredCommitLog               int32 = 329    // sent from admin to broker

@@ -51,6 +51,7 @@ type ReplyHandler struct {
 	Background *background.Group
 	Sender     *produce.Sender
 	Producers  *group.Members
+	Relay      *ReplyRelay
 	// pushing limits how many pushed replies may wait for a client's confirmation at the same time. The replies from
 	// one sending connection can use at most half of the limit, so that other senders still have room.
 	pushing fairshare.Share
@@ -87,7 +88,7 @@ func (h *ReplyHandler) Serve(x *remoting.Exchange) (*remoting.Command, error) {
 	}
 	r := &reply{handler: h, to: x.ReplyTo(), sender: x.Conn.ID(), result: result}
 	r.unfinished.Store(2)
-	h.push(r, &m, &req.SendRequest)
+	h.push(x, r, &m, &req.SendRequest)
 	if cfg.Send.StoreReplies && !pushOnly {
 		h.Sender.StoreReply(&m, &result.Header, r.finish)
 	} else {
@@ -146,52 +147,63 @@ var errTooManyPushed = &protocol.Error{
 // push has failed.
 //
 // While the broker waits for the client's response, it does not keep the reply in memory. So a client that never
-// responds cannot fill the broker's memory.
-func (h *ReplyHandler) push(r *reply, m *store.Message, req *protocol.SendRequest) {
+// responds cannot fill the broker's memory. A relayed reply stays, and counts against the connection that has sent it.
+func (h *ReplyHandler) push(x *remoting.Exchange, r *reply, m *store.Message, req *protocol.SendRequest) {
 	client, named := message.FindProperty(m.Properties, message.PropReplyTo)
 	if !named {
 		r.pushed(protocol.Errorf(protocol.SystemError, "reply message properties[%s] is null", message.PropReplyTo))
 		return
 	}
-	conn := h.Producers.FindProducer(client)
-	if conn == nil {
-		r.pushed(protocol.Errorf(protocol.SystemError, "push reply message fail, channel of <%s> not found.", client))
-		return
-	}
-	// The missing space before "fail" is deliberate: RocketMQ's text lacks it too.
-	failed := protocol.Errorf(protocol.SystemError, "push reply message to %sfail.", client)
+	r.requester = string(client)
 	now := h.Clock.Now().UnixMilli()
 	properties := message.AppendProperty(slices.Clip(m.Properties), message.PropPushReplyTime,
 		strconv.FormatInt(now, 10))
-	CallClient(conn, &remoting.Command{
-		Code: protocol.PushReplyMessageToClient,
-		Body: m.Body,
-		Header: header.Of(protocol.PushReplyRequest{
-			ProducerGroup:         string(req.ProducerGroup),
-			Topic:                 m.Topic,
-			DefaultTopic:          string(req.DefaultTopic),
-			DefaultTopicQueueNums: req.DefaultTopicQueueNums,
-			QueueID:               m.QueueID,
-			SysFlag:               m.SysFlag,
-			BornTimestamp:         m.BornTimestamp,
-			Flag:                  m.Flag,
-			Properties:            string(properties),
-			ReconsumeTimes:        m.ReconsumeTimes,
-			UnitMode:              req.UnitMode,
-			BornHost:              m.BornHost.String(),
-			StoreHost:             m.StoreHost.String(),
-			StoreTimestamp:        now,
-		}),
-	}, pushReplyTimeout, func(answer *remoting.Command, err error) {
-		switch {
-		case errors.Is(err, budget.ErrNoMemory):
-			r.pushed(router.ErrNoMemory)
-		case err != nil || answer.Code != protocol.Success:
-			r.pushed(failed)
-		default:
-			r.pushed(nil)
-		}
+	head := &protocol.PushReplyRequest{
+		ProducerGroup:         string(req.ProducerGroup),
+		Topic:                 m.Topic,
+		DefaultTopic:          string(req.DefaultTopic),
+		DefaultTopicQueueNums: req.DefaultTopicQueueNums,
+		QueueID:               m.QueueID,
+		SysFlag:               m.SysFlag,
+		BornTimestamp:         m.BornTimestamp,
+		Flag:                  m.Flag,
+		Properties:            string(properties),
+		ReconsumeTimes:        m.ReconsumeTimes,
+		UnitMode:              req.UnitMode,
+		BornHost:              m.BornHost.String(),
+		StoreHost:             m.StoreHost.String(),
+		StoreTimestamp:        now,
+	}
+	conn := h.Producers.FindProducer(client)
+	if conn == nil {
+		h.relay(x, r, head, m.Body)
+		return
+	}
+	CallClient(conn, pushRequest(head, m.Body), pushReplyTimeout, func(answer *remoting.Command, err error) {
+		r.pushed(pushFailure(r.requester, answer, err))
 	})
+}
+
+func pushRequest(head *protocol.PushReplyRequest, body []byte) *remoting.Command {
+	return &remoting.Command{Code: protocol.PushReplyMessageToClient, Header: header.Of(head), Body: body}
+}
+
+// pushFailure returns the error for the sender of a reply whose push has ended with answer or err, or nil.
+func pushFailure(client string, answer *remoting.Command, err error) *protocol.Error {
+	switch {
+	case errors.Is(err, budget.ErrNoMemory):
+		return router.ErrNoMemory
+	case errors.Is(err, errNoRequester):
+		return requesterNotFound(client)
+	case err != nil || answer.Code != protocol.Success:
+		// The missing space before "fail" is deliberate: RocketMQ's text lacks it too.
+		return protocol.Errorf(protocol.SystemError, "push reply message to %sfail.", client)
+	}
+	return nil
+}
+
+func requesterNotFound(client string) *protocol.Error {
+	return protocol.Errorf(protocol.SystemError, "push reply message fail, channel of <%s> not found.", client)
 }
 
 // reply tracks the reply message of a request-reply call, while the broker pushes it to the waiting client and stores
@@ -201,6 +213,8 @@ type reply struct {
 	to      remoting.ReplyTo
 	sender  uint64 // the id of the connection that sent the reply
 	result  *produce.Result
+	// requester is the id of the client that waits for the reply.
+	requester string
 	// unfinished is the number of steps that have not ended yet. There are two steps: pushing the reply to the waiting
 	// client, and storing the reply. At 0, the sender of the reply gets its response.
 	unfinished atomic.Int32
