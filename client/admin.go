@@ -92,8 +92,10 @@ func (a *Admin) lookupClusters() admin.Target {
 	return a.oneCluster()
 }
 
-// CreateTopic creates a topic with the given number of queues on each broker, and blocks until clients can use the
-// topic. If the topic already exists with the same number of queues, CreateTopic returns nil. With a different number,
+// CreateTopic creates a topic with the given number of queues on each of its broker groups, and blocks until clients
+// can use the topic. In a Goddard cluster of more than three groups, the topic gets three.
+//
+// If the topic already exists with the same number of queues, CreateTopic returns nil. With a different number,
 // it returns an error. It never changes the topic on a broker that already has it.
 func (a *Admin) CreateTopic(ctx context.Context, topic string, queues int) error {
 	op := "create topic " + topic

@@ -41,8 +41,9 @@ func (attributes Attributes) changes(current map[string]string) map[string]strin
 	return changes
 }
 
-// CreateTopicWith creates a topic with attributes, and with the given number of queues on each broker. Some attributes,
-// such as "cleanup.policy", cannot be set later. If the topic already exists, the error wraps [ErrExists].
+// CreateTopicWith creates a topic with attributes, and with the given number of queues on each of its broker
+// groups. Some attributes, such as "cleanup.policy", cannot be set later. If the topic already exists, the error
+// wraps [ErrExists].
 func (a *Admin) CreateTopicWith(ctx context.Context, topic string, queues int, attributes Attributes) error {
 	op := "create topic " + topic
 	if err := between("queues", queues, 1, protocol.MaxQueues); err != nil {

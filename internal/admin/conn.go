@@ -66,6 +66,9 @@ type Conn struct {
 	shared   atomic.Bool               // the last name server that returned the brokers has shared metadata
 	absent   vsync.Pointer[url.Values] // its protocol.AbsentField
 	told     vsync.Map                 // addresses of the slaves, and names of the absent groups, about which the user has been told
+
+	// topicGroups is the protocol.TopicGroupsField of that name server, or 0.
+	topicGroups atomic.Int64
 }
 
 // signedConns signs the requests that it sends.

@@ -9,8 +9,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -24,6 +26,10 @@ import (
 type Target struct {
 	Cluster string // by name
 	Broker  string // one broker, by name or by the address of its master
+
+	// TopicGroups is the number of broker groups that a topic gets when it is created or expanded. With 0, it is the
+	// usual number.
+	TopicGroups int
 
 	All   bool   // see AllClusters
 	topic string // see around
@@ -96,10 +102,21 @@ func (a *Conn) clusters(ctx context.Context) (info *protocol.ClusterInfo, stoppe
 			stopped = append(stopped, Broker{Cluster: absent.Get(name), Name: name, Down: true})
 		}
 	}
+	topicGroups, _ := strconv.Atoi(resp.Fields.Text(protocol.TopicGroupsField)) // Without the field, it is 0.
+	a.topicGroups.Store(int64(topicGroups))
 	a.shared.Store(shared)
 	a.noteAbsent(absent)
 	// An outdated name server either lists a group without a master, or reaches no leader.
 	return info, stopped, route.IsOutdated(resp) && len(info.BrokerAddrTable) == 0, nil
+}
+
+// UsualTopicGroups returns how many broker groups a new topic gets, or math.MaxInt if it gets all. The Conn learns this
+// each time it fetches the list of brokers from the name servers.
+func (a *Conn) UsualTopicGroups() int {
+	if n := a.topicGroups.Load(); n > 0 {
+		return int(n)
+	}
+	return math.MaxInt
 }
 
 // noBroker returns the error for a cluster without a registered broker.

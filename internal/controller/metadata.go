@@ -191,6 +191,13 @@ func (s *State) masterReplaced(group string, server uint64) bool {
 	return node == nil || node.ID != server
 }
 
+// FinishedFormat implements metadata.Cluster.
+func (c *Controller) FinishedFormat() int {
+	c.view.mu.Lock()
+	defer c.view.mu.Unlock()
+	return c.view.state.Format
+}
+
 // FormerSources implements metadata.Cluster.
 func (c *Controller) FormerSources() []string {
 	c.view.mu.Lock()

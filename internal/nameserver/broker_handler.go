@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"maps"
 	"net/url"
+	"strconv"
 	"strings"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/observe/events"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/routing/topicplace"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -276,6 +278,9 @@ func (h *brokerHandler) clusterInfo(x *remoting.Exchange) (*remoting.Command, er
 	}
 	if h.open != "" {
 		resp.Fields.Add(protocol.OpenField, h.open)
+	}
+	if limitsTopicGroups(h.metadata) {
+		resp.Fields.Add(protocol.TopicGroupsField, strconv.Itoa(topicplace.UsualCount))
 	}
 	return mark(resp, shared), nil
 }

@@ -24,6 +24,7 @@ func (s *Server) routes(open string) []router.Route {
 	broker := &brokerHandler{config: s.config, table: s.table, kv: s.kv, unregistrations: s.unregistrations, conns: s.conns,
 		metadata: s.sharedKV.store, known: s.knownGroups, notify: s.notify, metrics: s.metrics, log: s.log, open: open}
 	topic := &topicHandler{config: s.config, table: s.table, kv: s.kv, metrics: s.metrics, started: s.started, log: s.log}
+	topic.templates = &templateRoutes{table: s.table, metadata: s.sharedKV.store}
 	topic.defined = func(name string) string {
 		return definedQueues(s.sharedKV.store, name, s.masterCheck.missingGroups())
 	}

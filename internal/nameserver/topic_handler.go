@@ -30,6 +30,8 @@ type topicHandler struct {
 	retries retryRequests
 	// defined returns routeOptions.defined for a topic.
 	defined func(topic string) string
+
+	templates *templateRoutes
 }
 
 // noRoute is RocketMQ's text of TOPIC_NOT_EXIST. Clients and their users search for it.
@@ -66,14 +68,26 @@ func (h *topicHandler) route(x *remoting.Exchange) (*remoting.Command, error) {
 	body, ok := h.encoded(x, &q, o)
 	if !ok {
 		h.metrics.routes.WithLabelValues("unknown").Inc()
+		h.templates.noteMissing(x.Conn.ID(), q.Topic)
 		return nil, protocol.Errorf(protocol.TopicNotExist, noRoute, q.Topic)
 	}
 	if time.Since(h.started) < registrationTime && lacksMaster(body) {
 		return nil, router.ErrWouldBlock
 	}
+	if q.Topic == protocol.TopicDefault {
+		body = h.templates.narrow(x.Conn.ID(), body, dialectOf(x, &q))
+	}
 	h.metrics.routes.WithLabelValues("found").Inc()
 	resp.Body = body
 	return resp, nil
+}
+
+// dialectOf returns the dialect of JSON that the sender of a request for a route can read.
+func dialectOf(x *remoting.Exchange, q *protocol.RouteRequest) javajson.Dialect {
+	if x.Request.Version >= protocol.V4_9_4 || q.AcceptStandardJSONOnly {
+		return javajson.Standard
+	}
+	return javajson.Bare
 }
 
 // registrationTime is the time after the start in which all brokers that are running register. Requests for a route without one of the masters

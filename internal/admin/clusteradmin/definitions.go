@@ -31,6 +31,10 @@ type Defined struct {
 	Settings map[string]string
 	Others   map[string]map[string]string
 	Running  map[string]map[string]string // all settings, by broker and key
+	// Racks has the rack of each broker group's master.
+	Racks map[string]string
+	// TopicGroups is the result of admin.Conn.UsualTopicGroups.
+	TopicGroups int
 }
 
 // ReadDefined returns the topics, groups and settings of a target, without those of the system. It fails if a broker does not respond.
@@ -48,7 +52,8 @@ func ReadDefined(ctx context.Context, a *admin.Conn, t admin.Target) (*Defined, 
 		return nil, err
 	}
 	d := &Defined{Topics: map[string]map[string]*protocol.TopicConfig{}, Groups: map[string]groupadmin.GroupConfigs{}, Settings: map[string]string{},
-		Others: map[string]map[string]string{}, Running: map[string]map[string]string{}, Absent: a.Absent(t)}
+		Others: map[string]map[string]string{}, Running: map[string]map[string]string{}, Absent: a.Absent(t),
+		Racks: topicadmin.Racks(info), TopicGroups: a.UsualTopicGroups()}
 	for i, p := range parts {
 		name := brokers[i].Name
 		d.Brokers, d.Running[name] = append(d.Brokers, name), p.running

@@ -13,6 +13,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/routing/topicplace"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/attr"
@@ -120,7 +121,13 @@ func PlanExpansion(ctx context.Context, a *admin.Conn, p *protocol.Placement, ke
 			if holders[name]++; templates[name] == nil || cfg.WriteQueueNums > templates[name].WriteQueueNums {
 				templates[name] = cfg
 			}
-			if e.Left[name] != "" {
+		}
+	}
+	for _, table := range tables[:len(old)] {
+		for name, cfg := range table {
+			// A large cluster has thousands of topics with their usual groups, and whyLeft sends requests.
+			hasItsGroups := holders[name] >= topicplace.UsualCount && holders[name] < len(old)
+			if e.Left[name] != "" || hasItsGroups {
 				continue
 			}
 			if why, err := whyLeft(ctx, a, cfg, order); err != nil {

@@ -29,10 +29,13 @@ func CheckQueueCount(queues int32) error {
 	return nil
 }
 
-// PlanExpand returns the brokers of the target at which a topic gets more queues, up to the given number. Brokers without the topic
-// get it. With 0, the number is the highest that the topic has at any broker. A topic with a deduplication window gets to further
-// brokers only with 0, or if the target names one. An ordered topic, or one that a group reads in order, is treated alike, and
-// leaves its only broker only for a named one.
+// PlanExpand returns the brokers of the target at which a topic gets more queues, up to the given number. With 0, the
+// number is the highest that the topic has at any broker.
+//
+// Brokers without the topic get it. With a number of queues or of broker groups, they are only those that
+// topicadmin.ChooseMasters returns. A topic with a deduplication window gets to further brokers only without these numbers,
+// or if the target names one. An ordered topic, or one that a group reads in order, is treated alike, and leaves its only
+// broker only for a named one.
 func PlanExpand(ctx context.Context, a *admin.Conn, t admin.Target, topic string, queues int32) ([]topicadmin.QueueChange, safety.Warnings, error) {
 	if err := CheckQueueCount(queues); err != nil {
 		return nil, nil, err
@@ -52,6 +55,7 @@ func PlanExpand(ctx context.Context, a *admin.Conn, t admin.Target, topic string
 	if err != nil {
 		return nil, nil, err
 	}
+	holders := admin.SortedKeys(configs)
 	for _, name := range unfinished {
 		delete(configs, name)
 	}
@@ -67,8 +71,16 @@ func PlanExpand(ctx context.Context, a *admin.Conn, t admin.Target, topic string
 			"give it a multiple of its %d queues with --queues, or name a further group with --broker", topic, why, highest)
 	}
 	stays := ordered || (template != nil && protocol.DedupOf(template.Attributes).On())
-	if stays && queues != 0 && t.Broker == "" {
+	switch {
+	case stays && t.TopicGroups != 0:
+		return nil, nil, admin.Invalid("topic %s stays on its broker groups, because of its order or its deduplication window: "+
+			"name a further group with --broker", topic)
+	case stays && queues != 0 && t.IsWhole():
 		masters = slices.DeleteFunc(masters, func(b admin.Broker) bool { return configs[b.Name] == nil })
+	case queues != 0 || t.TopicGroups != 0:
+		if masters, err = topicadmin.ChooseMasters(ctx, a, t, protocol.NewTopicConfig(topic), holders); err != nil {
+			return nil, nil, err
+		}
 	}
 	if queues == 0 {
 		queues = highest

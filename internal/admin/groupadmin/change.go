@@ -31,7 +31,11 @@ func CreateGroup(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protoc
 			old.ConsumeBroadcastEnable == cfg.ConsumeBroadcastEnable && old.ConsumeMessageOrderly == cfg.ConsumeMessageOrderly
 		same = same && sameLane(old, cfg)
 	}
-	missing, err := topicadmin.WhereToCreate(ctx, a, t, &topicadmin.ExistsError{What: "group", Name: cfg.GroupName, At: admin.SortedKeys(there)}, func() (bool, error) { return same, nil })
+	masters, err := a.Masters(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	missing, err := topicadmin.WhereToCreate(masters, &topicadmin.ExistsError{What: "group", Name: cfg.GroupName, At: admin.SortedKeys(there)}, func() (bool, error) { return same, nil })
 	if err != nil {
 		return nil, err
 	}

@@ -27,10 +27,10 @@ func (e *ExistsError) Error() string {
 	return fmt.Sprintf("%s %s already exists at %s", e.What, e.Name, strings.Join(e.At, ", "))
 }
 
-// CreateTopic creates a topic on all masters of the target, and returns those that did. It can be repeated after some of them have failed:
-// a topic with the same settings that never had a message is created where it is missing. Further queues then change neither the order of
-// messages nor where consumers start. Any other existing topic is an *ExistsError. An ordered topic, and one with a deduplication window,
-// is created on one master only.
+// CreateTopic creates a topic on the masters that ChooseMasters returns, and returns those that did. It can be repeated
+// after some of them have failed: a topic with the same settings that never had a message is created where it is
+// missing. Further queues then change neither the order of messages nor where consumers start. Any other existing topic
+// is an *ExistsError.
 func CreateTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.TopicConfig) ([]admin.Broker, error) {
 	if err := checkTopic(cfg); err != nil {
 		return nil, err
@@ -52,16 +52,15 @@ func CreateTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protoc
 		slices.Sort(absent)
 		return nil, &ExistsError{What: "topic", Name: cfg.TopicName, At: absent}
 	}
-	if belongsOnOneGroup(cfg) && t.Broker == "" {
-		if t, err = oneGroup(ctx, a, t, cfg, there); err != nil {
-			return nil, err
-		}
-	}
 	exists := &ExistsError{What: "topic", Name: cfg.TopicName}
 	for _, b := range there {
 		exists.At = append(exists.At, b.Name)
 	}
-	missing, err := WhereToCreate(ctx, a, t, exists, func() (bool, error) { return isUnusedWith(ctx, a, t, cfg) })
+	masters, err := ChooseMasters(ctx, a, t, cfg, exists.At)
+	if err != nil {
+		return nil, err
+	}
+	missing, err := WhereToCreate(masters, exists, func() (bool, error) { return isUnusedWith(ctx, a, t, cfg) })
 	if len(exists.Missing) > 0 {
 		configs, _ := TopicConfigs(ctx, a, t, cfg.TopicName) // They only improve the error.
 		if slices.ContainsFunc(slices.Collect(maps.Values(configs)), belongsOnOneGroup) {
@@ -72,12 +71,6 @@ func CreateTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protoc
 		return nil, err
 	}
 	return setTopicAtAll(ctx, a, missing, cfg, true)
-}
-
-// belongsOnOneGroup reports whether a topic would lose a guarantee on further broker groups. Its attributes may be changes.
-func belongsOnOneGroup(cfg *protocol.TopicConfig) bool {
-	window, _ := protocol.ParseDedupWindow(cfg.Attributes[protocol.AttrDedupWindow]) // A stored one is valid.
-	return window > 0 || setsWindow(cfg.Attributes) || IsOrdered(cfg)
 }
 
 // isUnusedWith reports whether a topic never had a message, and has the settings that cfg would create.
@@ -100,10 +93,9 @@ func isUnusedWith(ctx context.Context, a *admin.Conn, t admin.Target, cfg *proto
 
 // WhereToCreate returns the masters that are not in exists.At. The error is exists if there are none, or if others have the topic or group and
 // mayAdd returns false.
-func WhereToCreate(ctx context.Context, a *admin.Conn, t admin.Target, exists *ExistsError, mayAdd func() (bool, error)) ([]admin.Broker, error) {
-	masters, err := a.Masters(ctx, t)
-	if err != nil || len(exists.At) == 0 {
-		return masters, err
+func WhereToCreate(masters []admin.Broker, exists *ExistsError, mayAdd func() (bool, error)) ([]admin.Broker, error) {
+	if len(exists.At) == 0 {
+		return masters, nil
 	}
 	missing := slices.DeleteFunc(masters, func(b admin.Broker) bool { return slices.Contains(exists.At, b.Name) })
 	if len(missing) > 0 {

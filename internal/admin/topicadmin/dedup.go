@@ -47,26 +47,6 @@ func checkDedup(cfg *protocol.TopicConfig) error {
 	return nil
 }
 
-// oneGroup returns the target on which a new topic with a window is created. That is a single group, because Java producers retry at another one if they
-// can. It is the same in each attempt. An ordered topic gets the least used group.
-func oneGroup(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.TopicConfig, there []admin.Broker) (admin.Target, error) {
-	if len(there) > 0 {
-		t.Broker = there[0].Name
-		return t, nil
-	}
-	masters, err := a.Masters(ctx, t)
-	names := make([]string, len(masters))
-	for i, b := range masters {
-		names[i] = b.Name
-	}
-	var usage Usage
-	if IsOrdered(cfg) {
-		usage = readUsage(ctx, a, masters)
-	}
-	t.Broker = usage.Least(cfg.TopicName, names)
-	return t, err
-}
-
 // HomeQueues returns the writable queues of the group to which producers send a message with an id and keys, if the topic has a window.
 // Otherwise, or if that group has no master, it returns all writable queues.
 func HomeQueues(rt *route.Route, id, keys string) []protocol.MessageQueue {

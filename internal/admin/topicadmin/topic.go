@@ -84,20 +84,20 @@ func noticeIneffective(ctx context.Context, a *admin.Conn, b admin.Broker, chang
 	}
 }
 
-// AddTopic creates a topic on the masters of the target that do not have it. If another master has it with a different number of
-// queues, it changes nothing and returns an error.
+// AddTopic creates a topic on those of the masters from ChooseMasters that do not have it. If another master has it with a
+// different number of queues, it changes nothing and returns an error.
 func AddTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.TopicConfig) error {
 	if err := checkTopic(cfg); err != nil {
-		return err
-	}
-	masters, err := a.Masters(ctx, t)
-	if err != nil {
 		return err
 	}
 	old, err := a.TopicRoute(ctx, cfg.TopicName)
 	if errors.Is(err, admin.ErrNoTopic) {
 		old = &protocol.TopicRouteData{}
 	} else if err != nil {
+		return err
+	}
+	masters, err := ChooseMasters(ctx, a, t, cfg, admin.SortedKeys(WriteQueues(old.QueueDatas)))
+	if err != nil {
 		return err
 	}
 	var missing []admin.Broker

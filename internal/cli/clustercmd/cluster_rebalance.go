@@ -198,7 +198,7 @@ func (r *rebalancing) planOf(ctx context.Context, a *admin.Conn, p *protocol.Pla
 	return plan, nil
 }
 
-// listedTopics limits the names in the line about expanded topics.
+// listedTopics limits the printed names of expanded topics, and of those that are not on all groups.
 const listedTopics = 20
 
 func (plan *rebalancePlan) print(w io.Writer, p *protocol.Placement) error {
@@ -216,8 +216,18 @@ func (plan *rebalancePlan) print(w io.Writer, p *protocol.Placement) error {
 	if len(plan.Left) > 0 {
 		text.WriteString("topics that stay as they are ('goddard topic expand' adds the new groups):\n")
 	}
+	partial := 0
 	for _, name := range slices.Sorted(maps.Keys(plan.Left)) {
+		if plan.Left[name] == clusteradmin.LeftPartial {
+			partial++
+			if partial > listedTopics {
+				continue
+			}
+		}
 		render.Fprintf(&text, "  %s (%s)\n", name, plan.Left[name])
+	}
+	if partial > listedTopics {
+		render.Fprintf(&text, "  and %d more (%s)\n", partial-listedTopics, clusteradmin.LeftPartial)
 	}
 	if len(p.Servers) < int(p.Replicas) {
 		render.Fprintf(&text, "with %s, groups have fewer than %d replicas\n", render.Counted(int64(len(p.Servers)), "server"), p.Replicas)

@@ -17,7 +17,7 @@ import (
 func emptyCluster() *clusteradmin.Defined {
 	running := map[string]string{"fileReservedTime": "72", "messageDelayLevel": "1s"}
 	return &clusteradmin.Defined{Brokers: []string{"a", "b"}, Topics: map[string]map[string]*topicConfig{}, Groups: map[string]groupadmin.GroupConfigs{},
-		Settings: map[string]string{}, Running: map[string]map[string]string{"a": running, "b": running}}
+		TopicGroups: 3, Settings: map[string]string{}, Running: map[string]map[string]string{"a": running, "b": running}}
 }
 
 // apply makes the changes of a file in d, and returns them as text.

@@ -40,6 +40,7 @@ type kind[C any] struct {
 	checkName   func(name string) error
 	attributes  func(*C) *map[string]string
 	protections func(*C) []protection
+	placed      bool // A new one may get only some of the broker groups.
 }
 
 func number[C any, N int32 | int64](key string, low, high N, at func(*C) *N) field[C] {
@@ -112,7 +113,7 @@ var permission = field[topicConfig]{"perm", func(c *topicConfig) string {
 const unset = -1
 
 var topics = kind[topicConfig]{
-	noun: "topic", checkName: protocol.CheckTopic, protections: topicProtections,
+	noun: "topic", checkName: protocol.CheckTopic, protections: topicProtections, placed: true,
 	create: func(name string) *topicConfig {
 		c := protocol.NewTopicConfig(name)
 		c.ReadQueueNums, c.WriteQueueNums = unset, unset

@@ -15,6 +15,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/text/yamllimit"
 	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -34,6 +35,9 @@ type entry[C any] struct {
 	config  *C
 	brokers []string // nil: the entry names none
 	keys    []string // has those that the entry gives, without its attributes
+
+	// groupCount is the number of broker groups that a topic asks for, or 0.
+	groupCount int
 }
 
 type setting struct {
@@ -334,6 +338,8 @@ func readEntry[C any](p *parser, k *kind[C], n *yaml.Node) entry[C] {
 		switch {
 		case key.Value == "brokers":
 			e.brokers = p.brokers(key, values[i])
+		case key.Value == groupCountKey && k.placed:
+			e.groupCount = p.groupCount(values[i])
 		case key.Value == "attributes":
 			*k.attributes(e.config) = p.attributes(values[i])
 		case len(fields) == 0:
@@ -350,7 +356,22 @@ func readEntry[C any](p *parser, k *kind[C], n *yaml.Node) entry[C] {
 			}
 		}
 	}
+	if e.brokers != nil && e.groupCount != 0 {
+		p.faults.add(e.line, "want either brokers or %s", groupCountKey)
+	}
 	return e
+}
+
+// groupCountKey is the key with which a topic asks for a number of broker groups.
+const groupCountKey = "brokerGroups"
+
+func (p *parser) groupCount(n *yaml.Node) int {
+	text, ok := p.text(groupCountKey, n)
+	count, err := textvalue.Int(text, 32)
+	if ok && (err != nil || count < 1) {
+		p.faults.add(n.Line, "%s: %.100q: want a whole number of at least 1", groupCountKey, text)
+	}
+	return int(count)
 }
 
 // keys returns the keys that an entry can have.
@@ -362,7 +383,11 @@ func (k *kind[C]) keys() []string {
 		}
 		keys = append(keys, f.key)
 	}
-	return append(keys, "attributes", "brokers")
+	keys = append(keys, "attributes", "brokers")
+	if k.placed {
+		keys = append(keys, groupCountKey)
+	}
+	return keys
 }
 
 func (p *parser) brokers(key, n *yaml.Node) (names []string) {

@@ -11,7 +11,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/routing/route"
+	"github.com/goddard-mq/goddard/internal/routing/topicplace"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -41,23 +41,22 @@ func (f *File) Plan(d *clusteradmin.Defined) (*Plan, error) {
 	for _, s := range f.settings {
 		p.planSetting(&faults, d, s)
 	}
-	usage := usageOf(d)
+	brokerGroups := brokerGroupsOf(d)
 	planEntries(p, &faults, &topics, f.topics, d.Topics, d.Brokers, func(e *entry[topicConfig]) []string {
-		// Further queues would change the order of messages, and where duplicates are recognized.
-		if there := d.Topics[e.name]; len(there) > 0 {
-			return slices.Sorted(maps.Keys(there))
+		there := slices.Sorted(maps.Keys(d.Topics[e.name]))
+		if len(there) > 0 && e.groupCount == 0 {
+			// Further queues would change the order of messages, and where duplicates are recognized.
+			return there
 		}
-		if topicadmin.IsOrdered(e.config) {
-			least := usage.Least(e.name, d.Brokers)
-			if _, open := usage[least]; open {
-				usage[least] += int64(e.config.WriteQueueNums)
-			}
-			return []string{least}
+		count, err := topicadmin.GroupCount(e.config, e.groupCount, d.TopicGroups)
+		if err != nil {
+			faults.add(e.line, "%v", err)
+			return nil
 		}
-		if protocol.DedupOf(e.config.Attributes).On() {
-			return []string{route.Home(d.Brokers, e.name)}
-		}
-		return d.Brokers
+		chosen := topicadmin.ChooseGroups(brokerGroups, e.config, count, there)
+		added := without(chosen, func(name string) bool { return slices.Contains(there, name) })
+		brokerGroups.AddLoad(added, int64(e.config.WriteQueueNums))
+		return chosen
 	}, func(e *entry[topicConfig], brokers []string) {
 		p.Topics = append(p.Topics, protocol.TopicDefinition{Config: e.config, Brokers: brokers})
 	})
@@ -69,19 +68,19 @@ func (f *File) Plan(d *clusteradmin.Defined) (*Plan, error) {
 	return p, faults.orNil()
 }
 
-// usageOf returns how many queues the broker groups of a cluster have.
-func usageOf(d *clusteradmin.Defined) topicadmin.Usage {
+// brokerGroupsOf describes the broker groups of a cluster, for the choice among them.
+func brokerGroupsOf(d *clusteradmin.Defined) topicplace.Groups {
 	topics := map[string][]*protocol.TopicConfig{}
 	for _, places := range d.Topics {
 		for broker, c := range places {
 			topics[broker] = append(topics[broker], c)
 		}
 	}
-	usage := topicadmin.Usage{}
+	var list topicplace.Groups
 	for _, broker := range d.Brokers {
-		usage.Add(broker, d.Running[broker], topics[broker])
+		list = append(list, topicadmin.DescribeGroup(broker, d.Racks[broker], d.Running[broker], topics[broker]))
 	}
-	return usage
+	return list
 }
 
 func (p *Plan) planSetting(faults *Faults, d *clusteradmin.Defined, s setting) {

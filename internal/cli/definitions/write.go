@@ -18,11 +18,12 @@ import (
 )
 
 // Write returns the file for a cluster. It leaves out defaults, and the brokers of what all of them have in the same way.
+// A topic keeps its brokers if a new topic would not get them all.
 func Write(d *clusteradmin.Defined) ([]byte, error) {
 	root := &yaml.Node{Kind: yaml.MappingNode}
 	add(root, "settings", mapping(d.Settings))
-	add(root, "topics", writeEntries(&topics, d.Topics, d.Brokers))
-	add(root, "groups", writeEntries(&groups, d.Groups, d.Brokers))
+	add(root, "topics", writeEntries(&topics, d.Topics, d.Brokers, len(d.Brokers) > d.TopicGroups))
+	add(root, "groups", writeEntries(&groups, d.Groups, d.Brokers, false))
 	var out bytes.Buffer
 	encoder := yaml.NewEncoder(&out)
 	encoder.SetIndent(2)
@@ -84,7 +85,7 @@ func variants[C any](k *kind[C], byBroker map[string]*C, brokers []string) (list
 	return list
 }
 
-func writeEntries[C any, M ~map[string]*C](k *kind[C], all map[string]M, brokers []string) *yaml.Node {
+func writeEntries[C any, M ~map[string]*C](k *kind[C], all map[string]M, brokers []string, alwaysName bool) *yaml.Node {
 	list := &yaml.Node{Kind: yaml.SequenceNode}
 	for _, key := range slices.Sorted(maps.Keys(all)) {
 		defaults := k.create(key)
@@ -102,7 +103,7 @@ func writeEntries[C any, M ~map[string]*C](k *kind[C], all map[string]M, brokers
 			if attributes := *k.attributes(v.config); len(attributes) > 0 {
 				add(n, "attributes", mapping(attributes))
 			}
-			if len(v.brokers) < len(brokers) {
+			if alwaysName || len(v.brokers) < len(brokers) {
 				names := &yaml.Node{Kind: yaml.SequenceNode, Style: yaml.FlowStyle}
 				for _, b := range v.brokers {
 					names.Content = append(names.Content, name(b))

@@ -57,6 +57,23 @@ func (j *Job) Run(ctx context.Context) error {
 	return nil
 }
 
+// checkAlone returns an error if another server has just created the topics of a plan. Only some masters may have had
+// them when the plan was made, so it could give the other topics further broker groups. The other server has created
+// all topics in one decision, so it is enough to ask for one.
+func (j *Job) checkAlone(ctx context.Context, plan *definitions.Plan) error {
+	if len(plan.Topics) == 0 {
+		return nil
+	}
+	masters, err := j.Conn.Masters(ctx, j.Target)
+	if err != nil {
+		return err
+	}
+	if defined, _ := j.Conn.DefinedTopic(ctx, masters, plan.Topics[0].Config.TopicName); len(defined) > 0 {
+		return errors.New("waiting until the masters have the topics that another server has created")
+	}
+	return nil
+}
+
 // define creates the missing topics, groups and settings.
 func (j *Job) define(ctx context.Context, old *clusteradmin.Defined) error {
 	missing := j.File.Missing(old, j.Given)
@@ -69,6 +86,9 @@ func (j *Job) define(ctx context.Context, old *clusteradmin.Defined) error {
 	}
 	plan, err := missing.Plan(old)
 	if err != nil {
+		return err
+	}
+	if err := j.checkAlone(ctx, plan); err != nil {
 		return err
 	}
 	j.keepLimits(ctx, old, plan)

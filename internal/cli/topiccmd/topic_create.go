@@ -24,20 +24,26 @@ func newTopicCreate() *cobra.Command {
 	var ifNotExists bool
 	cmd := &cobra.Command{
 		Use:   "create TOPIC...",
-		Short: "Create topics on all brokers of a cluster",
-		Long: "Create topics on all brokers of a cluster.\n\n" +
+		Short: "Create topics",
+		Long: "Create topics. Each gets three broker groups, or as many as --groups says: the least used ones\n" +
+			"whose masters are in different racks. It gets all groups if the cluster has no more than that.\n" +
+			"Without controllers, and until the upgrade from 1.5 is finished, the default is all groups.\n\n" +
 			"If this fails at some brokers, repeat it: a topic with the same settings that never had a message is\n" +
 			"created where it is missing. For a topic with messages, use 'goddard topic expand'.\n\n" +
 			"An ordered topic (--order, or the type FIFO) is created on the broker group with the fewest queues,\n" +
 			"or on that of --broker. There it can grow without losing its order. Without --queues, it gets 8\n" +
-			"queues for each broker group of the cluster.\n\n" +
+			"queues for each broker group that another topic would get.\n\n" +
 			"A topic with --dedup-window is created on one broker group, which --broker can name: Java producers\n" +
 			"repeat a send at another group if the topic has one, and each group has its own window.",
 		Example: "  goddard topic create orders --queues 16 --retention 7d\n" +
+			"  goddard topic create clicks --groups 6\n" +
 			"  goddard topic create payments --dedup-window 10m --dedup-by key\n" +
 			"  goddard topic create prices --attribute cleanup.policy=COMPACTION\n" +
 			"  goddard topic create jobs --attribute message.type=FIFO --cluster DefaultCluster",
 		RunE: func(cmd *cobra.Command, topics []string) error {
+			if err := checkGroupsFlag(cmd, &f); err != nil {
+				return err
+			}
 			a, done, err := f.Open()
 			if err != nil {
 				return err
@@ -52,6 +58,7 @@ func newTopicCreate() *cobra.Command {
 	}
 	f.AddTo(cmd)
 	s.addTo(cmd.Flags())
+	addGroupsFlag(cmd, &f, "`number` of broker groups that get the topic (default 3)")
 	cmd.Flags().BoolVar(&ifNotExists, "if-not-exists", false, "succeed if the topic exists already")
 	return cmd
 }

@@ -69,8 +69,9 @@ func newTopicExpand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "expand TOPIC",
 		Short: "Add queues to a topic, also at new brokers",
-		Long: "Increase the number of queues that a topic has at each broker. Brokers of the cluster that do not\n" +
-			"have the topic get it.\n\n" +
+		Long: "Increase the number of queues that a topic has at each broker. A topic with fewer broker groups than\n" +
+			"--groups gets further ones, which are chosen as by 'goddard topic create'. Without --queues and\n" +
+			"--groups, it gets all broker groups of the cluster.\n\n" +
 			"Every consumer group gets an offset in the new queues before producers can write to them, so no\n" +
 			"group misses a message.\n\n" +
 			"An ordered topic on one broker group keeps its order for orderly groups if --queues is a multiple\n" +
@@ -80,12 +81,16 @@ func newTopicExpand() *cobra.Command {
 			"An ordered topic, and one with a deduplication window, stays on its broker groups if --queues is\n" +
 			"given without --broker.",
 		Example: "  goddard topic expand orders --queues 16\n" +
-			"  goddard topic expand orders                # at new brokers only",
+			"  goddard topic expand orders --groups 6\n" +
+			"  goddard topic expand orders                # at all brokers that lack it",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if _, err := protocol.ParseSettle(settle.String()); err != nil {
 				return command.Usagef("--settle: %v", err)
 			}
 			if err := clusteradmin.CheckQueueCount(f.queues); err != nil {
+				return err
+			}
+			if err := checkGroupsFlag(cmd, &f.ClusterFlags); err != nil {
 				return err
 			}
 			a, done, err := f.Open()
@@ -120,6 +125,7 @@ func newTopicExpand() *cobra.Command {
 		},
 	}
 	f.addTo(cmd, "new number of queues per broker (default: the highest that the topic has at any broker)")
+	addGroupsFlag(cmd, &f.ClusterFlags, "new `number` of broker groups of the topic (default: at least 3 with --queues, otherwise all)")
 	cmd.Flags().DurationVar(&settle, "settle", protocol.DefaultSettle,
 		"how long the old queues of an ordered topic take all messages; must exceed the producers' pollNameServerInterval")
 	return cmd

@@ -26,6 +26,8 @@ type Cluster interface {
 	// MasterReplaced reports whether the controllers know the broker group, and its master is not on this server. The
 	// result is at least as new as every update that MetadataSince has returned. It does not block.
 	MasterReplaced(group string) bool
+	// FinishedFormat returns the data format that all servers of the cluster must understand. It does not block.
+	FinishedFormat() int
 	// FormerSources returns the sources of the tables that the present table has continued after a recovery.
 	FormerSources() []string
 	// ChangeMetadata has a change decided, and returns the revision of the table after it. With ErrConflict, it returns the revision, too.

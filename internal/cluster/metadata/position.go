@@ -63,6 +63,17 @@ func (s *Store) BrokerGroups() map[string]string {
 	return cluster.BrokerGroups()
 }
 
+// FinishedFormat returns the data format that all servers of the cluster must understand, or 0 without a cluster.
+func (s *Store) FinishedFormat() int {
+	s.mu.RLock()
+	cluster := s.cluster
+	s.mu.RUnlock()
+	if cluster == nil {
+		return 0
+	}
+	return cluster.FinishedFormat()
+}
+
 // MasterReplaced reports whether the controllers know the broker group, and its master is not on this server. The
 // result is at least as new as every entry that was read from the Store before the call.
 func (s *Store) MasterReplaced(group string) bool {

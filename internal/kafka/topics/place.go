@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/kafka/backend"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -62,6 +63,35 @@ func openMasters(ctx context.Context, call *backend.Call) ([]master, error) {
 		return nil, errors.New("no broker group accepts messages: see 'goddard status'")
 	}
 	return masters, nil
+}
+
+// chooseMasters returns those of the open masters that should share the partitions of a topic. They include the groups
+// in numbers, which is nil for a new topic.
+func chooseMasters(
+	ctx context.Context, a *admin.Conn, topic string, numbers protocol.QueueNumbers, partitions int, open []master,
+) []master {
+	count := a.UsualTopicGroups()
+	if len(open) <= count {
+		return open
+	}
+	var brokers []admin.Broker
+	var names, chosen []string
+	for _, m := range open {
+		brokers = append(brokers, m.Broker)
+		names = append(names, m.Name)
+		if numbers.CountAt(m.Name) > 0 {
+			chosen = append(chosen, m.Name)
+		}
+	}
+	if len(numbers) == 0 {
+		// The home decides between two servers that create the topic at once, so only the name may choose it. It is
+		// also the first in the order of grow.
+		chosen = []string{route.Home(names, topic)}
+	}
+	if count = min(count, partitions); len(chosen) < count {
+		chosen = topicadmin.ReadGroups(ctx, a, brokers).Choose(topic, count, chosen)
+	}
+	return slices.DeleteFunc(slices.Clone(open), func(m master) bool { return !slices.Contains(chosen, m.Name) })
 }
 
 // grow returns the numbers of a topic that has grown to some partitions. Each new partition goes to the master that has

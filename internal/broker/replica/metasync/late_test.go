@@ -43,6 +43,7 @@ type controllers struct {
 func (c *controllers) MetadataChanged() <-chan struct{} { return c.changed }
 func (c *controllers) BrokerGroups() map[string]string  { return map[string]string{"a": "C"} }
 func (c *controllers) MasterReplaced(string) bool       { return c.replaced.Load() }
+func (c *controllers) FinishedFormat() int              { return 0 }
 func (c *controllers) FormerSources() []string          { return c.former }
 
 func (c *controllers) MetadataSince(string, int64) (metadata.Update, error) {

@@ -48,7 +48,11 @@ func (r *resources) findMasters(ctx context.Context) (err error) {
 func (r *resources) create(ctx context.Context, name string, perBroker int) ([]client.Queue, error) {
 	topic := protocol.NewTopicConfig(name)
 	topic.ReadQueueNums, topic.WriteQueueNums = int32(perBroker), int32(perBroker)
-	err := topicadmin.AddTopic(ctx, r.Admin, r.Target, topic)
+	everywhere := r.Target
+	if everywhere.IsWhole() {
+		everywhere.TopicGroups = len(r.masters) // The run checks each broker group.
+	}
+	err := topicadmin.AddTopic(ctx, r.Admin, everywhere, topic)
 	if !admin.IsCode(err, protocol.NoPermission) {
 		r.names = append(r.names, name) // after a failure, some brokers may have the topic
 	}

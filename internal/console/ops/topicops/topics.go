@@ -347,8 +347,9 @@ func storedSince(ctx context.Context, c *api.Call, queues map[protocol.MessageQu
 
 type topicInput struct {
 	Name   string `json:"name" need:"true" doc:"name of the new topic; it can contain letters, digits and the characters _ - % |"`
-	Queues int32  `json:"queues" doc:"number of queues at each broker; default: 8, and for the type FIFO 8 times the number of brokers"`
-	Broker string `json:"broker" doc:"name of the only broker that gets the topic; default: all brokers of the cluster, and for the type FIFO the least used one"`
+	Queues int32  `json:"queues" doc:"number of queues at each broker; default: 8, and for the type FIFO 8 for each broker group that another topic would get"`
+	Broker string `json:"broker" doc:"name of the only broker that gets the topic; default: see brokerGroups"`
+	Groups int32  `json:"brokerGroups" doc:"number of broker groups that get the topic, which are the least used ones in different racks; default: 3, and 1 for the type FIFO or with a deduplication window"`
 	Type   string `json:"type" enum:"NORMAL|FIFO|DELAY|TRANSACTION" doc:"type of messages that the topic accepts from RocketMQ 5 clients; default: any type"`
 	Dedup  int32  `json:"dedupSeconds" doc:"length of the deduplication window, in seconds, at most 604800; a topic with a window is created at only one broker; default: no deduplication"`
 	By     string `json:"dedupBy" enum:"id|key" doc:"whether duplicates are recognized by message id or by key; ignored without dedupSeconds; default: id"`
@@ -362,6 +363,7 @@ const defaultQueues = 8
 func CreateTopic(ctx context.Context, c *api.Call, in *topicInput) (*api.DoneWarned, error) {
 	target := c.Target
 	target.Broker = in.Broker
+	target.TopicGroups = int(in.Groups)
 	cfg := protocol.NewTopicConfig(in.Name)
 	cfg.ReadQueueNums = cmp.Or(in.Queues, defaultQueues)
 	cfg.WriteQueueNums = cfg.ReadQueueNums

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package topiccmd
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/goddard-mq/goddard/internal/cli/command"
+)
+
+// addGroupsFlag adds --groups, which is the number of broker groups of a topic.
+func addGroupsFlag(cmd *cobra.Command, f *command.ClusterFlags, usage string) {
+	cmd.Flags().IntVar(&f.Target.TopicGroups, "groups", 0, usage)
+}
+
+// checkGroupsFlag returns an error if --groups is invalid.
+func checkGroupsFlag(cmd *cobra.Command, f *command.ClusterFlags) error {
+	switch {
+	case !cmd.Flags().Changed("groups"):
+		return nil
+	case f.Target.TopicGroups < 1:
+		return command.Usagef("--groups %d: want at least 1", f.Target.TopicGroups)
+	case !f.Target.IsWhole():
+		return command.Usagef("--groups excludes --broker")
+	}
+	return nil
+}
