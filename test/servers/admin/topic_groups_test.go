@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"maps"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -112,6 +113,7 @@ func TestTopicsOfSixGroups(t *testing.T) {
 		s.checkExpansion()
 		s.checkApply()
 		s.checkPrograms()
+		s.checkConsole()
 		s.checkReplies()
 	})
 }
@@ -188,14 +190,6 @@ func (s *rackedSite) checkPrograms() {
 		s.wantGroups("program", 3)
 	}
 
-	web := &http.Client{Transport: &http.Transport{DialContext: s.process.DialContext}}
-	defer web.CloseIdleConnections()
-	body := strings.NewReader(`{"name": "console", "brokerGroups": 2}`)
-	resp, err := web.Post("http://"+testsite.Host(0)+":8080/api/v1/topics", "application/json", body)
-	s.must(err)
-	s.must(resp.Body.Close())
-	s.wantGroups("console", 2)
-
 	p, err := client.NewProducer(s.options(), client.SendRetries(0))
 	s.must(err)
 	defer func() { _ = p.Close() }()
@@ -205,6 +199,25 @@ func (s *rackedSite) checkPrograms() {
 	}
 	time.Sleep(time.Second)
 	s.wantGroups("used", 3)
+}
+
+func (s *rackedSite) checkConsole() {
+	server := s.Servers[0]
+	password := regexp.MustCompile(`user admin, password (\S+)`).FindStringSubmatch(server.Output())
+	if password == nil {
+		s.t.Fatal("the server has printed no password")
+	}
+	body := strings.NewReader(`{"name": "console", "brokerGroups": 2}`)
+	req, err := http.NewRequestWithContext(s.t.Context(), http.MethodPost, "http://"+server.Host+":8080/api/v1/topics", body)
+	s.must(err)
+	req.SetBasicAuth("admin", password[1])
+	req.Header.Set("Content-Type", "application/json")
+	web := &http.Client{Transport: &http.Transport{DialContext: s.process.DialContext}}
+	defer web.CloseIdleConnections()
+	resp, err := web.Do(req)
+	s.must(err)
+	s.must(resp.Body.Close())
+	s.wantGroups("console", 2)
 }
 
 // checkReplies has replies sent to all six groups, while the requester is connected to one.
