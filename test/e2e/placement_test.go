@@ -205,7 +205,7 @@ type traffic struct {
 
 func (c *placedCluster) newTraffic() *traffic {
 	c.t.Helper()
-	c.mustRun("topic", "create", "load", "-q", "2")
+	c.mustRun("topic", "create", "load", "-q", "2", "--groups", "6")
 	return &traffic{t: c.t, producer: sdkProducer(c.t, c.clients(), client.RouteRefresh(300*time.Millisecond)), groups: map[string]string{}}
 }
 

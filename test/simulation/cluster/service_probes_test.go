@@ -8,6 +8,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 	"sync"
@@ -71,8 +72,10 @@ type probe struct {
 func (w *world) startProbes(nameServers []string) *probes {
 	w.probeRuns++ // a seed may have several disasters, and each needs empty topics
 	p := &probes{w: w, topic: fmt.Sprint("probes-", w.probeRuns), loadTopic: fmt.Sprint("probe-load-", w.probeRuns)}
+	allGroups := everywhere
+	allGroups.TopicGroups = math.MaxInt
 	for _, t := range []topic{{name: p.topic}, {name: p.loadTopic}} {
-		w.eventually("create topic "+t.name, func() error { return errOf(topicadmin.CreateTopic(w.ctx, w.admin(), everywhere, t.config())) })
+		w.eventually("create topic "+t.name, func() error { return errOf(topicadmin.CreateTopic(w.ctx, w.admin(), allGroups, t.config())) })
 	}
 	masters, err := w.admin().Masters(w.ctx, everywhere)
 	w.must(err)
