@@ -29,6 +29,8 @@ type View struct {
 	Numbers    map[string]int
 	Members    []string // controllers, and brokers that may not be registered
 	NameServer string   // to which a process without a name server relays
+	// RelaysReplies is true if each master passes a reply on to the master that the requester is connected to.
+	RelaysReplies bool
 }
 
 // destination is the server to which a link leads at present.

@@ -62,16 +62,6 @@ func (l *link) serve(x *remoting.Exchange) {
 	p.serve(x)
 }
 
-// serveKept is serve for a copy from keep, on a goroutine that does not read the connection.
-func (l *link) serveKept(w waitingRequest) {
-	if p := l.connectFor(w); p != nil {
-		w.memory.Release()
-		p.serve(w.Exchange)
-		l.session.server.batch.flush()
-		l.session.conn.Flush()
-	}
-}
-
 // keep returns a copy of a request that stays valid. ok is false if there is no memory for it.
 func keep(x *remoting.Exchange) (w waitingRequest, ok bool) {
 	w = waitingRequest{diverted(x, x.Divert), x.Conn.Account().Reservation()}

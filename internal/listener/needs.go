@@ -51,14 +51,14 @@ type needs struct {
 	used map[clientTopic]string
 	// asksRoutes is true if this connection is also the client's way to a name server. Only then is used complete.
 	asksRoutes bool
-	// usesAll is true if the client has listed the brokers, waits for replies, or has too many topics.
+	// usesAll is true if the client has listed the brokers, or has too many topics.
 	usesAll bool
 }
 
 // choosesGroups reports whether clients are members only at the groups that they need. That takes a name server in this
-// process, which knows the groups of each topic.
+// process, which knows the groups of each topic. And a reply must reach its requester from any group.
 func (s *Server) choosesGroups(now *snapshot) bool {
-	return s.nameServer != nil && len(now.groups) > fewGroups
+	return s.nameServer != nil && now.RelaysReplies && len(now.groups) > fewGroups
 }
 
 // storedName returns the name under which the brokers have a topic that a request names. The process must have a name
@@ -134,8 +134,18 @@ func (s *session) noteLookup(req *remoting.Command) {
 	}
 }
 
-// noteSend records the topic of a send. Any group of that topic may ask the producer about a transaction.
-func (s *session) noteSend(req *remoting.Command, topicField string) {
+// noteSend records the topic of a request if it is a send. Any group of that topic may ask the producer about a
+// transaction.
+func (s *session) noteSend(req *remoting.Command) {
+	var topicField string
+	switch req.Code {
+	case protocol.SendMessageV2, protocol.SendBatchMessage:
+		topicField = "b"
+	case protocol.SendMessage, protocol.SendMessages:
+		topicField = "topic"
+	default:
+		return
+	}
 	s.needs.mu.Lock()
 	defer s.needs.mu.Unlock()
 	s.noteTopicLocked(req, topicField)

@@ -47,8 +47,18 @@ func (r *repetition) settle(resp *remoting.Command, err error) (repeated bool) {
 		return false
 	}
 	r.peer.invalidate()
-	time.AfterFunc(repeatPause, func() { r.peer.link.serveKept(r.kept) })
+	time.AfterFunc(repeatPause, r.repeat)
 	return true
+}
+
+func (r *repetition) repeat() {
+	l := r.peer.link
+	if p := l.connectFor(r.kept); p != nil {
+		r.kept.memory.Release()
+		p.serve(r.kept.Exchange)
+		l.session.server.batch.flush()
+		l.session.conn.Flush()
+	}
 }
 
 // notExecuted reports whether a server has refused or never got a request, because it stops. err is nil after GO_AWAY.

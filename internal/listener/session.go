@@ -9,7 +9,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/budget"
@@ -26,8 +25,6 @@ type session struct {
 	presence  presence
 	needs     needs
 	lostPulls *lostPulls // nil unless the client may wait for the pulls of a former connection
-	// firstRequest is when the client has sent its first request message. Only the reader of the connection uses it.
-	firstRequest time.Time
 
 	mu    sync.Mutex
 	links map[string]*link // by group
@@ -103,10 +100,9 @@ func (s *session) askGroup(x *remoting.Exchange, now *snapshot, name []byte) err
 		return s.server.unavailable("no broker group with the name %.127q is registered", name)
 	}
 	if s.server.choosesGroups(now) {
-		s.use(g.name, x).serveAmongMany(x)
-	} else {
-		s.link(g.name).serve(x)
+		s.noteSend(&x.Request)
 	}
+	s.use(g.name, x).serve(x)
 	return nil
 }
 

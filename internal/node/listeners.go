@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/listener"
 	"github.com/goddard-mq/goddard/internal/routing/route"
@@ -145,6 +146,7 @@ func (n *node) ownView(context.Context) (listener.View, error) {
 		v.Members = append(v.Members, m.Addr)
 	}
 	v.Numbers = c.GroupNumbers()
+	v.RelaysReplies = n.clusterFormat() >= dataformat.V11
 	return v, nil
 }
 

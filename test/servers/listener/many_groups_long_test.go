@@ -223,8 +223,9 @@ func (s manyGroups) checkProducers() {
 	reply := sendWith(protocol.SendReplyMessageV2, "broker-b", "audit", "REPLY_TO_CLIENT=shop")
 	s.observer.Go(reply, time.Second, func(*remoting.Command, error) {})
 	if !restarted.gets(protocol.PushReplyMessageToClient, time.Second) {
-		s.t.Error("the first request gets no reply from a group that lacks its topic")
+		s.t.Error("a request gets no reply from a group that lacks its topic")
 	}
+	s.wantAt("shop", "def")
 
 	for id, lookup := range map[string]*remoting.Command{
 		"lists":    request(protocol.GetBrokerClusterInfo, "", ""),
