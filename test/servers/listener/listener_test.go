@@ -255,3 +255,23 @@ func testListenerOfProxyFile(t *testing.T) {
 	s.run("consume orders --max 1", "hello")
 	s.run("listener list", "remoting", balancer)
 }
+
+func TestConnectionOutlastsItsLinkToTheMaster(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s := startSite(t, 3, "--listener", outside)
+		s.run("topic create orders")
+		master := s.relayFor("broker-a")
+		w := s.connect(balancer)
+		w.want(ok, heartbeat("stays"))
+		var answered atomic.Bool
+		w.Go(pull("broker-a", 0), time.Minute, func(_ *remoting.Command, err error) { answered.Store(err == nil) })
+		time.Sleep(time.Second)
+
+		defer s.Cut(virtual.Between(s.behind.Load().Host, master.Host))()
+		testrun.Within(t, 15*time.Second, "the master moves", func() bool { return s.masterOf("broker-a") != master })
+		testrun.Within(t, time.Second, "the held pull is answered", answered.Load)
+		w.want(ok, members("broker-a"), `["stays"]`)
+		testrun.Within(t, 3*time.Second, "a send succeeds", func() bool { return w.call(send("broker-a", "after")).Code == ok })
+		w.want(ok, pull("broker-a", 0), "after")
+	})
+}
