@@ -42,12 +42,25 @@ func (b *Broker) clientConfig() remoting.Config {
 	return rc
 }
 
+// sign signs a request of this broker. A slave without controllers may need other keys than the rest of its process.
+func (b *Broker) sign(req *remoting.Command) *remoting.Command {
+	keys := b.gate.Guard.Credentials()
+	if cfg := b.cfg.Load(); cfg.Identity.Role == brokerconfig.Slave && !cfg.Replication.Controller {
+		keys = b.gate.Guard.SlaveCredentials()
+	}
+	return router.Signer(keys)(req)
+}
+
 // createRegistrar creates the clients that connect to name servers, controllers and other brokers, and the registrar
 // that registers this broker with the name servers.
 func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 	rc := b.clientConfig()
 	b.newClient = func(h remoting.Handler) *remoting.Client { return remoting.NewClient(h, d.Key.Dial, rc) }
-	b.client = b.newClient(nil)
+	own := rc
+	if rc.Sign != nil {
+		own.Sign = b.sign
+	}
+	b.client = remoting.NewClient(nil, d.Key.Dial, own)
 	// With many topics, a registration can take a second. A heartbeat to a controller could time out if it had to wait
 	// for that. So registrations get their own client. They then never share a connection with heartbeats, even if one
 	// server is both a controller and a name server.

@@ -100,6 +100,10 @@ func (s *slave) findMaster(ctx context.Context) (origin replication.Origin, err 
 		return origin, fmt.Errorf("no name server has a master with brokerName=%s", s.d.Broker().Name)
 	}
 	info, err := s.askMaster(ctx, addr, haAddr)
+	if protocol.HasCode(err, protocol.NoPermission) {
+		err = fmt.Errorf("the master refuses this slave; give both the same cluster key, the same "+
+			"innerClientAuthenticationCredentials, or ACL files with the same first admin account: %w", err)
+	}
 	if err != nil {
 		s.searchMaster(ctx)
 		return origin, err
