@@ -27,6 +27,8 @@ const (
 	NameClash      Kind = "name_clash"
 	Unregistered   Kind = "broker_unregistered"
 	ReplicaBehind  Kind = "replica_behind"
+	NotCopying     Kind = "replica_not_copying"
+	LinkBroken     Kind = "link_broken"
 	MessagesLost   Kind = "messages_lost"
 	SendsRefused   Kind = "sends_refused"
 	SendsClosed    Kind = "sends_closed"
@@ -60,7 +62,7 @@ func Kinds() []Kind {
 		NotChecked, NoMajority, NoLeader, NoMaster, ServerDown, ServerImpaired, NameClash, ReplicaBehind,
 		SendsRefused, SendsFailed, TopicRefused, DiskFull, DiskTooSmall, TierLate, BackupLate, MirrorStopped, MirrorConflict,
 		MirrorBehind, Certificate, Unprotected, UpgradeOpen, NoMembers, NoProgress, DeadLetters, GroupStopped,
-		OpenToNetwork, Unregistered, MessagesLost, Unconfirmed, BadCertificate, PlainLogins,
+		OpenToNetwork, Unregistered, MessagesLost, Unconfirmed, BadCertificate, PlainLogins, NotCopying, LinkBroken,
 	}
 	for _, fault := range protocol.FaultKinds {
 		kinds = append(kinds, Kind(fault))
@@ -129,7 +131,9 @@ func (f *Finding) key() key { return key{f.Kind, f.Subject} }
 func (f Finding) NeedsPerson() bool { return f.Severity != Notice }
 
 // IsOutage reports whether the finding describes Facts.Outage.
-func (f Finding) IsOutage() bool { return f.Scope == OfServer && f.Kind != ServerImpaired }
+func (f Finding) IsOutage() bool {
+	return f.Scope == OfServer && f.Kind != ServerImpaired && f.Kind != LinkBroken
+}
 
 // In reports whether a finding is about a topic or group of a namespace. Each finding is in the namespace "".
 func (f Finding) In(name string) bool {

@@ -35,6 +35,7 @@ func (j *judgement) add(kind Kind, severity Severity, scope Scope, subject, comm
 func Judge(f *Facts) []Finding {
 	j := &judgement{Facts: f, list: []Finding{}}
 	j.outage()
+	j.brokenLinks()
 	j.unknownBrokers()
 	j.nameServers()
 	j.closedRoutes()

@@ -5,7 +5,6 @@ package findings
 
 import (
 	"cmp"
-	"net"
 	"slices"
 	"strings"
 	"time"
@@ -257,44 +256,4 @@ func (j *judgement) tier(n *clusteradmin.NodeInfo, title *protocol.Phrase) {
 		f := j.add(TierLate, Warning, OfBroker, n.Addr, describeCluster, cause)
 		f.Since, f.grace = since, tierLateAfter
 	}
-}
-
-// replicas adds the slaves that are not in sync.
-func (j *judgement) replicas() {
-	for _, r := range j.Replicas {
-		for _, slave := range r.Connections {
-			if slave.InSync || j.explained(r.Name, r.Addr) {
-				continue
-			}
-			cause := protocol.Say("The slave %s of broker %s is not in sync.", j.SlaveAddr(r.Name, slave), r.Name)
-			if slave.Behind > 0 {
-				cause = cause.And(protocol.Say("It is %d bytes behind.", slave.Behind))
-			}
-			j.add(ReplicaBehind, Warning, OfBroker, r.Addr, describeCluster, cause).grace = deploymentGrace
-		}
-	}
-}
-
-// SlaveAddr returns the address of the broker behind a replication connection of a group. Without controllers the connection has no id, so
-// its host decides. If the broker is not known, the result is the address of the connection.
-func (f *Facts) SlaveAddr(group string, conn protocol.HAConnectionStatus) string {
-	if f.State != nil {
-		for _, g := range f.State.Groups {
-			if i := slices.IndexFunc(g.Brokers, func(b protocol.BrokerState) bool { return b.ID == conn.BrokerID }); i >= 0 && g.Name == group {
-				return g.Brokers[i].Addr
-			}
-		}
-	}
-	from, _, _ := net.SplitHostPort(strings.TrimPrefix(conn.Addr, "/"))
-	var found []string
-	for i := range f.Nodes {
-		n := &f.Nodes[i]
-		if host, _, _ := net.SplitHostPort(n.Addr); n.Name == group && n.ID != protocol.MasterID && host == from {
-			found = append(found, n.Addr)
-		}
-	}
-	if len(found) == 1 {
-		return found[0]
-	}
-	return conn.Addr
 }

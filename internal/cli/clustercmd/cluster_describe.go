@@ -121,7 +121,8 @@ func describeCluster(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags)
 	if f.Output.Value != "json" {
 		head += upgradeLines(ctx, a, facts.Nodes)
 	}
-	head += v.lines("Health:", findings.ServerImpaired) + v.lines("Access:", findings.Unprotected)
+	head += v.lines("Health:", findings.ServerImpaired) + v.lines("Network:", findings.LinkBroken)
+	head += v.lines("Access:", findings.Unprotected)
 	return errors.Join(printNodes(cmd, f.Output.Value, head, &facts, inSync), v.err)
 }
 

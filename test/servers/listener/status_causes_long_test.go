@@ -125,6 +125,17 @@ var causes = []cause{
 			}
 		})
 	}},
+	{findings.NotCopying, findings.Warning, "a slave has log files of another size", "", func(o *outage) {
+		o.fixedRoles()
+		o.broker("brokerName=broker-b", "brokerRole=SLAVE", "brokerId=2", "mappedFileSizeCommitLog=33554432")
+	}},
+	{findings.LinkBroken, findings.Warning, "the controllers report a broken link", "", func(o *outage) {
+		o.cluster()
+		link := protocol.BrokenLink{From: o.NameServers()[1], To: o.NameServers()[2]}
+		report(o, protocol.ControllerGetClusterState, func(_ string, s *protocol.ClusterState) {
+			s.BrokenLinks = []protocol.BrokenLink{link}
+		})
+	}},
 	{"incomplete_segments", findings.Warning, "a broker reports incomplete queues", "", func(o *outage) {
 		o.single()
 		o.reportOwn("incomplete_segments", findings.Warning, protocol.AboutBroker)
