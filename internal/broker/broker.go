@@ -257,6 +257,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.createProducers,
 		b.openSubgroups,
 		b.createInOrder,
+		b.registerOrderlyTopics,
 		b.openCanary,
 		b.createGrowth,
 		b.createPermits,

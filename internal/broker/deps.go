@@ -50,6 +50,8 @@ type Deps struct {
 	Slaves net.Listener
 	// Server is the id of the server that runs this broker. The broker reports it to the controllers when it registers.
 	Server string
+	// Rack is the rack of the server, or "". The broker registers it with the name servers as its zone.
+	Rack string
 	// Groups is the number of broker groups that this server is configured to run. The broker does not use the number
 	// itself, but reports it to the controllers when it registers. If servers report different numbers, the controllers
 	// use the highest (see controller.State.GroupCount).

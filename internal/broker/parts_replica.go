@@ -70,12 +70,17 @@ func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 	id := &b.cfg.Load().Identity
 	others := grouprate.Masters{Cluster: id.Cluster, Broker: id.Name, NameServers: b.nameServers, Client: b.client}
 	b.rates = grouprate.New(grouprate.Deps{Rate: d.Quotas.GroupRate, Others: others.Demands})
+	rack := d.Rack
 	b.registrar = registration.New(registration.Options{
-		Logger:     b.log,
-		Client:     b.registrations,
-		Topics:     b.topics,
-		Config:     func() *registration.Config { return &b.cfg.Load().Names },
-		Broker:     func() registration.Broker { return b.role.Registration() },
+		Logger: b.log,
+		Client: b.registrations,
+		Topics: b.topics,
+		Config: func() *registration.Config { return &b.cfg.Load().Names },
+		Broker: func() registration.Broker {
+			self := b.role.Registration()
+			self.Zone = rack
+			return self
+		},
 		Registered: func(addr, haAddr string) { b.role.MasterFound(addr, haAddr) },
 	})
 	return nil

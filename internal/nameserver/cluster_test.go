@@ -146,8 +146,8 @@ func TestMemberGroupAndClusterInfo(t *testing.T) {
 	t.Parallel()
 	s := start(t, nil)
 	p := s.dial()
-	p.register(protocol.RegisterBrokerRequest{}, 1, "T", "U")
-	p.register(protocol.RegisterBrokerRequest{BrokerID: 1, ZoneName: "z"}, 1)
+	p.register(protocol.RegisterBrokerRequest{ZoneName: "z"}, 1, "T", "U")
+	p.register(protocol.RegisterBrokerRequest{BrokerID: 1, ZoneName: "of the slave"}, 1)
 	for _, row := range []struct {
 		code   int32
 		fields []string
@@ -191,9 +191,5 @@ func TestTopicsByRequest(t *testing.T) {
 	}
 	if answer := p.must(327, nil, "brokerName", "a"); answer.Fields.Text("addTopicCount") != "2" {
 		t.Errorf("%v", answer.Fields)
-	}
-	zone := p.must(105, nil, "topic", "T", "__ZONE_MODE", "true", "__ZONE_NAME", "z")
-	if string(zone.Body) != `{"brokerDatas":[],"filterServerTable":{},"queueDatas":[]}` {
-		t.Errorf("zone: %s", zone.Body)
 	}
 }

@@ -171,6 +171,7 @@ func (t *routeTable) register(r *registration, complete bool, now time.Time) (re
 		addrs[r.id] = r.addr
 		t.brokerChangedLocked(g)
 	}
+	t.setZoneLocked(g, r)
 	if r.body.Topics.DataVersion.StateVersion == 0 { // otherwise a controller has elected another master
 		result.report = g.replaced.note(len(result.replaced), now)
 	}
@@ -238,8 +239,8 @@ func (t *routeTable) groupLocked(r *registration, now time.Time) (g *brokerGroup
 		t.brokers[r.name] = g
 	}
 	acting := r.acting != nil && *r.acting
-	if g.data.EnableActingMaster != acting || g.data.ZoneName != r.zone {
-		g.data.EnableActingMaster, g.data.ZoneName = acting, r.zone
+	if g.data.EnableActingMaster != acting {
+		g.data.EnableActingMaster = acting
 		t.brokerChangedLocked(g)
 	}
 	g.touched = now
@@ -288,6 +289,7 @@ func (t *routeTable) setTopicsLocked(g *brokerGroup, r *registration, first, com
 	for _, c := range topics.TopicConfigTable {
 		t.pauseLocked()
 		if _, has := g.topics[c.TopicName]; has && !changed {
+			t.setKeysStayLocked(g, c) // A new orderly group does not change the version.
 			continue
 		}
 		t.putQueuesLocked(c.TopicName, protocol.QueueData{
@@ -298,6 +300,7 @@ func (t *routeTable) setTopicsLocked(g *brokerGroup, r *registration, first, com
 			TopicSysFlag:   c.TopicSysFlag,
 		})
 		t.setOrderLocked(g, c)
+		t.setKeysStayLocked(g, c)
 		t.setRetryGroupsLocked(g, c)
 	}
 	for name, m := range topics.TopicQueueMappingInfoMap {

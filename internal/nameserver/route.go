@@ -65,24 +65,6 @@ func (t *routeTable) resolveAlias(name string) string {
 	return protocol.TopicDefault
 }
 
-// routeInZone is like route, but omits brokers that have a master and are in another zone than the client. As in RocketMQ
-// the dialect is always Bare.
-func (t *routeTable) routeInZone(name, zone string, o routeOptions) (body []byte, ok bool) {
-	t.mu.RLock()
-	defer t.mu.RUnlock()
-	p := t.topics[name]
-	if p == nil {
-		return nil, false
-	}
-	r := t.assembleLocked(name, p, o)
-	if r == nil {
-		return nil, false
-	}
-	filterZone(r, zone)
-	t.keepOrderLocked(name, r, o)
-	return t.encodeRouteLocked(r, javajson.Bare), true
-}
-
 // brokersChanged returns routeTable.changes at the last change of any broker of the topic.
 func (p *topic) brokersChanged() uint64 {
 	var last uint64
@@ -157,17 +139,6 @@ func showActingMaster(addrs map[int64]string) {
 	id := minID(addrs)
 	addrs[protocol.MasterID] = addrs[id]
 	delete(addrs, id)
-}
-
-// filterZone removes the brokers that have a master and are in another zone from a route.
-func filterZone(r *protocol.TopicRouteData, zone string) {
-	dropped := map[string]bool{}
-	for i := range r.BrokerDatas {
-		if b := &r.BrokerDatas[i]; b.Master() != "" && !strings.EqualFold(b.ZoneName, zone) {
-			dropped[b.BrokerName] = true
-		}
-	}
-	dropBrokers(r, dropped)
 }
 
 // dropBrokers removes brokers and their queues and filter servers from a route.

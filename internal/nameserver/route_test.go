@@ -4,7 +4,6 @@
 package nameserver
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 	"sync"
@@ -74,41 +73,6 @@ func TestRouteIsEncodedOncePerChange(t *testing.T) {
 		if !fresh() {
 			t.Errorf("not encoded again after a change of %s", what)
 		}
-	}
-}
-
-func TestZones(t *testing.T) {
-	t.Parallel()
-	w := newTestTable(t)
-	w.register(broker{topics: []string{"T", "U"}, zone: "North", filters: []string{"f"}})
-	w.register(broker{name: "b", topics: []string{"T", "U"}, zone: "south", filters: []string{"g"}})
-	w.register(broker{name: "c", id: 1, topics: []string{"T", "U"}, zone: "south", acting: no})
-	for zone, want := range map[string]string{
-		"north": "a 4/4 perm 6 0=a:0, c 4/4 perm 6 1=c:1",
-		"SOUTH": "b 4/4 perm 6 0=b:0, c 4/4 perm 6 1=c:1",
-		"west":  "c 4/4 perm 6 1=c:1",
-	} {
-		body, ok := w.table.routeInZone("T", zone, routeOptions{})
-		var r protocol.TopicRouteData
-		if err := javajson.Unmarshal(body, &r); err != nil || !ok {
-			t.Fatal(err, ok)
-		}
-		if got := show(&r); got != want {
-			t.Errorf("zone %s: %s, want %s", zone, got, want)
-		}
-		if _, there := r.FilterServerTable["a:0"]; there != (zone == "north") {
-			t.Errorf("zone %s: filter servers %v", zone, r.FilterServerTable)
-		}
-	}
-	if body, _ := w.table.routeInZone("T", "north", routeOptions{}); !bytes.Contains(body, []byte(`{1:"c:1"}`)) {
-		t.Errorf("%s: zone answers have bare keys", body)
-	}
-	if _, ok := w.table.routeInZone("nothing", "north", routeOptions{}); ok {
-		t.Error("a route of an unknown topic")
-	}
-	w.register(broker{name: "d", topics: []string{"V", "W"}, zone: "z"})
-	if body, ok := w.table.routeInZone("V", "y", routeOptions{}); !ok || string(body) != `{"brokerDatas":[],"filterServerTable":{},"queueDatas":[]}` {
-		t.Errorf("nothing left: %s %v", body, ok)
 	}
 }
 

@@ -88,6 +88,8 @@ type brokerQueues struct {
 	group *brokerGroup
 	// retryGroups is the attribute protocol.AttrRetryGroups, if the name of the topic is ambiguous.
 	retryGroups string
+	// keysStay is true if zone mode must not change the writable queues of the topic.
+	keysStay bool
 }
 
 // brokerGroup contains the brokers with the same broker name: a master and its slaves.

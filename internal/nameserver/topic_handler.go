@@ -6,7 +6,6 @@ package nameserver
 import (
 	"log/slog"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/namespace"
@@ -105,12 +104,11 @@ func lacksMaster(body []byte) bool {
 
 // encoded returns the JSON of a route in the dialect that the client can read; ok is false if there is no route.
 func (h *topicHandler) encoded(x *remoting.Exchange, q *protocol.RouteRequest, o routeOptions) (body []byte, ok bool) {
-	if q.ZoneMode && strings.TrimSpace(q.ZoneName) != "" {
-		return h.table.routeInZone(q.Topic, q.ZoneName, o)
-	}
-	dialect := javajson.Bare
-	if x.Request.Version >= protocol.V4_9_4 || q.AcceptStandardJSONOnly {
-		dialect = javajson.Standard
+	dialect := dialectOf(x, q)
+	if zone := h.preferredZone(q); zone != "" {
+		if body, ok := h.table.routeInZone(q.Topic, zone, dialect, o); ok {
+			return body, true
+		}
 	}
 	body, fresh, ok := h.table.route(q.Topic, dialect, o)
 	if fresh {

@@ -27,6 +27,9 @@ type KeyUse struct {
 	ReadInOrder bool // a consumer group receives its messages in order
 }
 
+// ReadInOrder is the attribute by which a broker passes KeyUse.ReadInOrder to name servers. It exists only in registrations.
+const ReadInOrder = "goddard.readInOrder"
+
 // DependsOnKeyPlaces returns why the keys of a topic must stay in their queues, or KeysMayMove. Producers choose the queue of a key by the
 // number of writable queues, so everything that changes this number calls DependsOnKeyPlaces first.
 func DependsOnKeyPlaces(c *protocol.TopicConfig, use KeyUse) KeyDependence {

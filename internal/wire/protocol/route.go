@@ -11,7 +11,7 @@ type RouteRequest struct {
 	Topic string `header:"topic"`
 	// AcceptStandardJSONOnly requests legal JSON, regardless of the sender's version.
 	AcceptStandardJSONOnly bool `header:"acceptStandardJsonOnly,omitempty"`
-	// ZoneMode and ZoneName exclude brokers of other zones while their master is live.
+	// ZoneMode and ZoneName ask for a route whose sends stay in the zone of the client.
 	ZoneMode bool   `header:"__ZONE_MODE,omitempty"`
 	ZoneName string `header:"__ZONE_NAME,omitempty"`
 }

@@ -30,6 +30,7 @@ type Broker struct {
 	ClientAddr    string // host:port for clients; "": Addr
 	HAAddr        string // host:port for slaves
 	Perm          int32  // limits the permission of all topics
+	Zone          string // the rack of the server, or ""
 	Namespaces    bool   // the setting enableNamespaces
 	// StateVersion is the epoch of a master that a controller has elected, otherwise 0. Name servers reject a master if they know one
 	// with a higher epoch.

@@ -48,6 +48,8 @@ type Registrar struct {
 	Options
 	splitWarning sync.Once
 	namespaces   atomic.Bool // see ClusterHasNamespaces
+	// readInOrder holds the names of SetReadInOrder. The map is never modified.
+	readInOrder vsync.Pointer[map[string]bool]
 
 	started   chan struct{} // closed when Run has read the addresses
 	addresses chan struct{} // has an element if they have changed since
@@ -91,6 +93,7 @@ func New(o Options) *Registrar {
 	r := &Registrar{
 		Options: o, started: make(chan struct{}), addresses: make(chan struct{}, 1), servers: map[string]*nameServer{}, revision: 1, progress: make(chan struct{}),
 	}
+	r.readInOrder.Store(new(map[string]bool))
 	r.stopping, r.stop = context.WithCancel(context.Background())
 	return r
 }

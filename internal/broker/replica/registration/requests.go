@@ -178,7 +178,7 @@ func registerRequest(cfg *Config, broker *Broker, content *protocol.RegisterBrok
 	req := protocol.RegisterBrokerRequest{
 		BrokerName: broker.Name, BrokerAddr: broker.Addr, ClusterName: broker.Cluster, BrokerID: broker.ID,
 		HAServerAddr: broker.HAAddr, EnableActingMaster: &cfg.ActingMaster, BodyCRC32: int32(message.BodyCRC(body)), Complete: complete, After: after,
-		MappedAddr: broker.mapped(), Namespaces: broker.Namespaces,
+		MappedAddr: broker.mapped(), Namespaces: broker.Namespaces, ZoneName: broker.Zone,
 	}
 	if cfg.ActingMaster {
 		req.HeartbeatTimeoutMillis = new(cfg.NotActive.Milliseconds())
@@ -212,7 +212,7 @@ func (r *Registrar) topicsOf(broker *Broker, u update) (version protocol.DataVer
 			flagged.TopicSysFlag = flags
 			c = &flagged
 		}
-		topics = append(topics, c)
+		topics = append(topics, r.markReadInOrder(c))
 	}
 	return version, topics
 }
