@@ -81,7 +81,7 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 		},
 		timers:       b.timerHandler(),
 		transactions: &clients.TransactionHandler{Sender: b.sender, Transactions: b.transactions, Resumer: resumer},
-		replicas:     &replicas.ReplicaHandler{Role: b.role, State: b.state},
+		replicas:     &replicas.ReplicaHandler{Role: b.role, State: b.state, Times: b.tier.Tier},
 		heartbeat: &clients.HeartbeatHandler{
 			Core:        b.core(),
 			Config:      b.cfg,

@@ -23,8 +23,33 @@ import (
 // ErrIncomplete is wrapped by the errors that name what a copy lacks.
 var ErrIncomplete = errors.New("cannot take over")
 
-// compareTimeout limits one comparison, which has a request for each topic.
-const compareTimeout = 2 * time.Minute
+const (
+	// comparePing is the time between two checks that a broker still responds while it compares. The broker itself ends a
+	// comparison that makes no progress.
+	comparePing = 15 * time.Second
+	// compareSilence is how long the broker may fail these checks.
+	compareSilence = time.Minute
+)
+
+var errSilent = errors.New("it has stopped responding during the comparison with its master")
+
+// watchComparison returns errSilent when the broker at an address has stopped responding, or nil when ctx ends.
+func watchComparison(ctx context.Context, a *admin.Conn, addr string) error {
+	answered := time.Now()
+	for round := 1; sleep.For(ctx, comparePing); round++ {
+		if Ping(ctx, a, addr) != nil {
+			if time.Since(answered) >= compareSilence {
+				return errSilent
+			}
+			continue
+		}
+		answered = time.Now()
+		if round%4 == 0 {
+			a.Notice("%s is still comparing its queues with its master", addr)
+		}
+	}
+	return nil
+}
 
 // checkTakeover returns an error if the broker at an address lacks something to replace its master. accepted may have kinds of
 // protocol.AcceptableLacks. Java brokers do not have the test, and pass.
@@ -32,12 +57,17 @@ func checkTakeover(ctx context.Context, a *admin.Conn, addr string, accepted []s
 	if err := Ping(ctx, a, addr); err != nil { // with a shorter timeout
 		return fmt.Errorf("%s does not respond: %w", addr, err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() { cancel(watchComparison(ctx, a, addr)) })
 	resp, err := admin.SuccessOf(a.CallUntilDone(ctx, addr, &remoting.Command{Code: protocol.CheckTakeover}))
+	cancel(nil)
+	watching.Wait()
 	if admin.IsCode(err, protocol.RequestCodeNotSupported) {
 		return nil
-	} else if errors.Is(err, context.DeadlineExceeded) {
+	} else if err != nil && errors.Is(context.Cause(ctx), errSilent) {
+		return fmt.Errorf("%s %w: %w", addr, ErrIncomplete, errSilent)
+	} else if errors.Is(err, context.DeadlineExceeded) { // The caller has set a deadline.
 		return fmt.Errorf("%s %w: the comparison with its master has not ended in time", addr, ErrIncomplete)
 	} else if err != nil {
 		return fmt.Errorf("ask %s whether it can take over: %w", addr, err)

@@ -72,7 +72,7 @@ func (s *State) removeJavaDeletions(ctx context.Context, m Master, last bool) er
 		return err
 	}
 	deleted, began := map[string]int64{}, time.Now()
-	err = AskEach(ctx, slices.Collect(maps.Keys(doubtful)), func(ctx context.Context, name string) error {
+	err = askEach(ctx, parallelQuestions, slices.Collect(maps.Keys(doubtful)), func(ctx context.Context, name string) error {
 		if !last && time.Since(began) > searchTime {
 			return nil
 		}
@@ -123,7 +123,7 @@ func (s *State) dispatchedAt(ctx context.Context, m Master) (int64, error) {
 
 // findDeletion returns a physical offset below which the master has deleted all messages of a topic, or 0, and the queues that it still has.
 func (s *State) findDeletion(ctx context.Context, m Master, topic string, dispatched int64) (at int64, alive []int32, err error) {
-	stats, err := QueuesAt(ctx, m, topic)
+	stats, err := queuesAt(ctx, m, topic)
 	if err != nil || len(stats.OffsetTable) == 0 {
 		return 0, nil, err
 	}
@@ -134,7 +134,7 @@ func (s *State) findDeletion(ctx context.Context, m Master, topic string, dispat
 	for _, id := range s.store.QueueIDs(topic) {
 		end, listed := ends[id]
 		if !listed { // the topic has fewer queues now
-			if end, err = OffsetAt(ctx, m, &remoting.Command{Code: protocol.GetMaxOffset}, topic, id); err != nil {
+			if end, err = offsetAt(ctx, m, &remoting.Command{Code: protocol.GetMaxOffset}, topic, id); err != nil {
 				return 0, nil, err
 			}
 		}

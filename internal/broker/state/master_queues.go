@@ -18,8 +18,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// QueuesAt returns the offsets of the queues of a topic at a master. There are none if the master does not have the topic.
-func QueuesAt(ctx context.Context, m Master, topic string) (stats protocol.TopicStats, err error) {
+// queuesAt returns the offsets of the queues of a topic at a master. There are none if the master does not have the topic.
+func queuesAt(ctx context.Context, m Master, topic string) (stats protocol.TopicStats, err error) {
 	resp, err := m.Call(ctx, requestTimeout, &remoting.Command{Code: protocol.GetTopicStatsInfo, Header: header.Of(&protocol.TopicHeader{Topic: topic})})
 	if err == nil {
 		err = javajson.Unmarshal(resp.Body, &stats)
@@ -36,8 +36,8 @@ func isRefusal(err error) bool {
 	return answered && !protocol.HasCode(err, protocol.SystemBusy)
 }
 
-// OffsetAt adds a queue to a request such as GET_MAX_OFFSET, and returns the offset in the response of a master.
-func OffsetAt(ctx context.Context, m Master, req *remoting.Command, topic string, queueID int32) (int64, error) {
+// offsetAt adds a queue to a request such as GET_MAX_OFFSET, and returns the offset in the response of a master.
+func offsetAt(ctx context.Context, m Master, req *remoting.Command, topic string, queueID int32) (int64, error) {
 	req.Fields.Add("topic", topic)
 	req.Fields.Add("queueId", strconv.Itoa(int(queueID)))
 	resp, err := m.Call(ctx, requestTimeout, req)
@@ -47,20 +47,50 @@ func OffsetAt(ctx context.Context, m Master, req *remoting.Command, topic string
 	return strconv.ParseInt(resp.Fields.Text("offset"), 10, 64)
 }
 
-// parallelQuestions is half of the threads that a Java broker has for admin requests.
-const parallelQuestions = 8
+// parallelQuestions is twice the number of threads that a Java broker has for admin requests. With a distant master,
+// most questions are on their way. A near one lets other admin requests wait for a few answers at most.
+const parallelQuestions = 32
 
-// AskEach calls ask for some topics at a time, because the master may be in another site. It stops at the first error.
-func AskEach(ctx context.Context, topics []string, ask func(ctx context.Context, topic string) error) error {
+// askEach calls ask for up to limit items at a time, because the master may be in another site. It stops at the first error.
+func askEach[T any](ctx context.Context, limit int, items []T, ask func(ctx context.Context, item T) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	parallel.Each(parallelQuestions, topics, func(_ int, topic string) {
+	parallel.Each(limit, items, func(_ int, item T) {
 		if ctx.Err() != nil {
 			return
 		}
-		if err := ask(ctx, topic); err != nil {
+		if err := ask(ctx, item); err != nil {
 			cancel(err)
 		}
 	})
 	return context.Cause(ctx)
+}
+
+// rangesOfTopic answers a query with RocketMQ's requests: one for the topic, and one for each queue that needs a search.
+func rangesOfTopic(ctx context.Context, m Master, q RangeQuery) (ranges []QueueRange, err error) {
+	stats, err := queuesAt(ctx, m, q.Topic)
+	if err != nil {
+		return nil, err
+	}
+	for queue, o := range stats.OffsetTable {
+		if o.MaxOffset <= 0 {
+			continue
+		}
+		r := QueueRange{ID: queue.QueueID, Min: o.MinOffset, Max: o.MaxOffset}
+		err := q.setUnexpired(&r, func() int64 { return o.LastUpdateTimestamp }, func() (int64, error) {
+			search := &remoting.Command{Code: protocol.SearchOffsetByTimestamp}
+			search.Fields.Add("timestamp", strconv.FormatInt(q.Expired, 10))
+			first, err := offsetAt(ctx, m, search, q.Topic, r.ID)
+			// RocketMQ 4 returns the message that is nearest to the time, which can be the last expired one.
+			if first > r.Min && first == q.Begin(r.ID)-1 {
+				first++
+			}
+			return first, err
+		})
+		if err != nil {
+			return nil, err
+		}
+		ranges = append(ranges, r)
+	}
+	return ranges, nil
 }

@@ -187,7 +187,7 @@ func logBeginAt(ctx context.Context, m Master) (int64, error) {
 	return strconv.ParseInt(info.Table["commitLogMinOffset"], 10, 64)
 }
 
-// ask gets the ends of the queues of which this broker has had no message, with a request for each topic. Their messages may still be on the way, so
+// ask gets the ends of the queues of which this broker has had no message. Their messages may still be on the way, so
 // these ends are used only when this broker becomes the master.
 func (e *queueEnds) ask(ctx context.Context, m Master) error {
 	s := e.s
@@ -199,30 +199,27 @@ func (e *queueEnds) ask(ctx context.Context, m Master) error {
 			topics = append(topics, c)
 		}
 	}
+	var queries []RangeQuery
 	for _, c := range topics {
 		name, lacks := c.TopicName, false
 		for id := range min(c.Queues(), protocol.MaxQueues) {
 			lacks = lacks || s.store.NextOffset(name, id) == 0 || s.store.Local().PhysicalEnd(name, id) == begin // as after Copier.Continue
 		}
-		if !lacks {
-			continue
+		if lacks {
+			queries = append(queries, RangeQuery{Topic: name})
 		}
-		stats, err := QueuesAt(ctx, m, name)
+	}
+	return RangesAt(ctx, m, queries, func(q RangeQuery, ranges []QueueRange, err error) error {
 		if isRefusal(err) {
-			continue
-		}
-		if err != nil {
-			return err
+			return nil
 		}
 		e.mu.Lock()
-		for q, offsets := range stats.OffsetTable {
-			if offsets.MaxOffset > 0 {
-				e.ends.set(name, q.QueueID, queueEnd{offsets.MaxOffset, max(s.store.LogEnd(), s.Since(name)+1)})
-			}
+		defer e.mu.Unlock()
+		for _, r := range ranges {
+			e.ends.set(q.Topic, r.ID, queueEnd{r.Max, max(s.store.LogEnd(), s.Since(q.Topic)+1)})
 		}
-		e.mu.Unlock()
-	}
-	return nil
+		return err
+	})
 }
 
 // continueQueues creates the queues that the store lacks.

@@ -14,7 +14,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"time"
 
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -35,18 +38,47 @@ func (s *State) Lacks() []protocol.Lack {
 // need no request, see [State.Lacks].
 //
 // Each component can supply its own check in the field [Component.Compare]. For example, such checks compare the
-// settings of the two brokers, and the offset ranges of their queues.
+// settings of the two brokers, and the offset ranges of their queues. The comparison may take any time, as long as
+// the master keeps responding.
 func (s *State) Compare(ctx context.Context, m Master) (lacks []protocol.Lack) {
 	if !m.Copying() || !s.Copied() {
 		err := errors.New("the messages and topics of the master are not being copied, or are far behind")
 		return addLack(nil, protocol.LackTables, err)
 	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	watched := watchedMaster{m, time.AfterFunc(compareTimeout, func() { cancel(errCompareStalled) })}
+	defer watched.stall.Stop()
 	for _, c := range s.components() {
-		if c.Compare != nil {
-			lacks = addLack(lacks, c.LackKind, c.Compare(ctx, m))
+		if c.Compare == nil {
+			continue
 		}
+		err := c.Compare(ctx, watched)
+		if errors.Is(context.Cause(ctx), errCompareStalled) { // No operator may accept this as a loss of the component's kind.
+			return addLack(lacks, protocol.LackTables, fmt.Errorf("%w, at the %s", errCompareStalled, c.Name))
+		}
+		lacks = addLack(lacks, c.LackKind, err)
 	}
 	return lacks
+}
+
+// compareTimeout is how long a comparison may last without a response of the master.
+const compareTimeout = 2 * time.Minute
+
+var errCompareStalled = errors.New("the comparison with its master has made no progress for two minutes")
+
+// watchedMaster is a Master whose responses start the timeout of a comparison again.
+type watchedMaster struct {
+	Master
+	stall *time.Timer
+}
+
+func (m watchedMaster) Call(ctx context.Context, timeout time.Duration, req *remoting.Command) (*remoting.Command, error) {
+	resp, err := m.Master.Call(ctx, timeout, req)
+	if err == nil || isRefusal(err) {
+		m.stall.Reset(compareTimeout)
+	}
+	return resp, err
 }
 
 // LacksOfCopy returns the undelivered messages of this master that a copy lacks, if the copy's log begins at the given

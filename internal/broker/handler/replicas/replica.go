@@ -20,6 +20,7 @@ import (
 type ReplicaHandler struct {
 	Role  *role.Role
 	State *state.State
+	Times state.TimeSearch
 }
 
 // DelayOffsets serves protocol.GetAllDelayOffset.
@@ -51,6 +52,10 @@ func (h *ReplicaHandler) TablePage(x *remoting.Exchange) (*remoting.Command, err
 	var req protocol.GetStateHeader
 	if err := header.Decode(x.Request.Fields, &req); err != nil {
 		return nil, err
+	}
+	if req.Table == state.RangesTable {
+		page, err := h.State.RangesPage(x.Context(), x.Request.Body, h.Times)
+		return &remoting.Command{Header: header.Of(protocol.GetStateResponse{Table: req.Table}), Body: page}, err
 	}
 	head, page, err := h.State.Page(&req)
 	if err != nil {

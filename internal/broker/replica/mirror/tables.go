@@ -73,7 +73,8 @@ func hasProgress(req *remoting.Command) bool {
 	case protocol.GetAllConsumerOffset, protocol.GetAllDelayOffset, protocol.GetTimerCheckPoint:
 		return true
 	case protocol.GetState:
-		return header.Collect(req.Header).Text("table") != ""
+		table := header.Collect(req.Header).Text("table")
+		return table != "" && table != state.RangesTable
 	}
 	return false
 }

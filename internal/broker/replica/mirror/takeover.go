@@ -55,7 +55,7 @@ func incomplete(lacks []protocol.Lack) error {
 
 const (
 	comparePause = time.Minute
-	compareShare = 20 // a comparison has a request for each topic, so the pause is also this many times as long as the last comparison
+	compareShare = 20 // a comparison can have a request for each topic, so the pause is also this many times as long as the last comparison
 )
 
 // keepComparing repeats the comparison for the status.

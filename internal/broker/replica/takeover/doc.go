@@ -8,8 +8,8 @@
 // The type Queues implements the check, by comparing the offset ranges of the queues at the two brokers.
 // The type Waiting covers the messages that are in no such queue yet, such as timed ones.
 //
-// The master may be a Java broker. Queues sends only requests that these
-// brokers also serve.
+// A Goddard master gives the ranges of many topics in one response. A Java broker is asked for each topic: see
+// state.RangesAt.
 //
 // RocketMQ has nothing like this package.
 package takeover

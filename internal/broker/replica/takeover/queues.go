@@ -8,7 +8,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -17,7 +16,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store"
-	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -48,10 +46,14 @@ func (c Queues) compare(ctx context.Context, m state.Master) error {
 			names = append(names, t.TopicName)
 		}
 	}
+	queries := make([]state.RangeQuery, len(names))
+	for i, name := range names {
+		queries[i] = c.query(name)
+	}
 	var mu sync.Mutex
 	var wanted []queueRange
-	if err := state.AskEach(ctx, names, func(ctx context.Context, name string) error {
-		ranges, err := c.missing(ctx, m, name)
+	if err := state.RangesAt(ctx, m, queries, func(q state.RangeQuery, theirs []state.QueueRange, err error) error {
+		ranges := c.missing(q, theirs)
 		mu.Lock()
 		defer mu.Unlock()
 		wanted = append(wanted, ranges...)
@@ -75,8 +77,8 @@ func (c Queues) shortenedLightQueues() (names []string) {
 	if begin, _ := c.Store.LogRange(); begin == 0 {
 		return nil
 	}
-	// Each queue needs a request, and there can be millions. The log is removed from its start, so if its first message
-	// has expired, all removed messages have expired too. That is the usual case, and it needs no request.
+	// There can be millions of these queues. The log is removed from its start, so if its first message has expired,
+	// all removed messages have expired too. That is the usual case, and it needs no request.
 	expired := c.Store.Now().Add(-c.Retention()).UnixMilli()
 	if earliest := c.Store.Info().EarliestTimestamp; earliest > 0 && earliest <= expired {
 		return nil
@@ -104,42 +106,40 @@ func (c Queues) arrived(r queueRange) bool {
 	return !r.removed && end >= r.to || !c.Topics.Exists(r.Topic)
 }
 
-// missing returns the ranges of a topic that the copy lacks now.
-func (c Queues) missing(ctx context.Context, m state.Master, name string) (ranges []queueRange, err error) {
-	stats, err := state.QueuesAt(ctx, m, name)
+// query returns the question to the master about a topic.
+func (c Queues) query(name string) state.RangeQuery {
+	q := state.RangeQuery{Topic: name}
 	cfg := c.Topics.Get(name)
-	if err != nil || cfg == nil {
-		return nil, err
+	if cfg == nil || cfg.CleanupPolicy == topic.Compaction { // Each broker compacts by itself, and reports its gaps.
+		return q
 	}
-	for q, theirs := range stats.OffsetTable {
-		if theirs.MinOffset >= theirs.MaxOffset {
-			continue
-		}
-		queue := store.QueueName{Topic: name, QueueID: q.QueueID}
-		low, end := c.Store.QueueRange(name, q.QueueID)
-		if end < theirs.MaxOffset {
-			ranges = append(ranges, queueRange{queue, max(end, theirs.MinOffset), theirs.MaxOffset, false})
-		}
-		if low <= theirs.MinOffset || cfg.CleanupPolicy == topic.Compaction { // each broker compacts by itself, and reports its gaps
-			continue
-		}
-		// Brokers remove expired messages at different times. Those are no loss.
-		expired := c.Store.Now().Add(-cmp.Or(cfg.Reserved, c.Retention())).UnixMilli()
-		if theirs.LastUpdateTimestamp > 0 && theirs.LastUpdateTimestamp <= expired {
-			continue
-		}
-		search := &remoting.Command{Code: protocol.SearchOffsetByTimestamp}
-		search.Fields.Add("timestamp", strconv.FormatInt(expired, 10))
-		first, err := state.OffsetAt(ctx, m, search, name, q.QueueID)
-		if err != nil {
-			return nil, err
-		}
-		// RocketMQ 4 returns the message that is nearest to the time, which can be the last expired one.
-		if nearest := first > theirs.MinOffset && first == low-1; first < low && !nearest {
-			ranges = append(ranges, queueRange{queue, max(first, theirs.MinOffset), low, true})
+	for id := range min(cfg.Queues(), protocol.MaxQueues) {
+		if low, _ := c.Store.QueueRange(name, id); low > 0 {
+			q.Begins = append(q.Begins, make([]int64, int(id)-len(q.Begins))...)
+			q.Begins = append(q.Begins, low)
 		}
 	}
-	return ranges, nil
+	if q.Begins != nil { // Brokers remove expired messages at different times. Those are no loss.
+		q.Expired = c.Store.Now().Add(-cmp.Or(cfg.Reserved, c.Retention())).UnixMilli()
+	}
+	return q
+}
+
+// missing returns the parts of the master's queues that the copy lacks now.
+func (c Queues) missing(q state.RangeQuery, theirs []state.QueueRange) (ranges []queueRange) {
+	for _, r := range theirs {
+		if r.Min >= r.Max {
+			continue
+		}
+		queue := store.QueueName{Topic: q.Topic, QueueID: r.ID}
+		if _, end := c.Store.QueueRange(q.Topic, r.ID); end < r.Max {
+			ranges = append(ranges, queueRange{queue, max(end, r.Min), r.Max, false})
+		}
+		if begin := min(q.Begin(r.ID), r.Max); r.Unexpired < begin {
+			ranges = append(ranges, queueRange{queue, r.Unexpired, begin, true})
+		}
+	}
+	return ranges
 }
 
 // describe returns nil if there are no ranges.
