@@ -18,6 +18,7 @@ import (
 type goddardSource struct {
 	link   Link
 	format *dataformat.Gate
+	ahead  *readAhead
 }
 
 // IsGoddard reports whether settings are those of a Goddard broker.
@@ -46,7 +47,7 @@ func (s goddardSource) Range(ctx context.Context) (Range, error) {
 
 func (s goddardSource) Check(ctx context.Context, offset int64, record []byte) error {
 	for at := offset; len(record) > 0; {
-		data, err := s.Read(ctx, at, at+int64(len(record)))
+		data, err := readLog(ctx, s.link.Call, at, at+int64(len(record)))
 		if err != nil {
 			return err
 		}
@@ -59,7 +60,12 @@ func (s goddardSource) Check(ctx context.Context, offset int64, record []byte) e
 }
 
 func (s goddardSource) Read(ctx context.Context, offset, end int64) ([]byte, error) {
-	resp, err := readPart(ctx, s.link.Call, protocol.ReadForMirrorHeader{Part: protocol.MirrorLog, Offset: offset, Size: end - offset})
+	return s.ahead.read(ctx, offset, end)
+}
+
+// readLog sends one request for the log from offset to end. The response may have fewer bytes.
+func readLog(ctx context.Context, call Call, offset, end int64) ([]byte, error) {
+	resp, err := readPart(ctx, call, protocol.ReadForMirrorHeader{Part: protocol.MirrorLog, Offset: offset, Size: end - offset})
 	if err != nil {
 		return nil, err
 	}

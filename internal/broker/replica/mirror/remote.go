@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/routing/route"
@@ -35,13 +37,15 @@ type Remote struct {
 	wire  remoting.Config
 	// secret, if set, fetches the users. See EncryptUsers.
 	secret *remoting.Client
+	// spareReads limits the memory of all readAhead values.
+	spareReads *semaphore.Weighted
 }
 
 // Dial returns the cluster with some name servers. It connects when it is used. The caller closes the Remote.
 func Dial(nameServers []string, dial func(context.Context, string) (net.Conn, error), credentials signing.Credentials) *Remote {
 	wire := remoting.DefaultConfig()
 	wire.Sign = router.Signer(credentials)
-	r := &Remote{Client: remoting.NewClient(nil, dial, wire), dial: dial, wire: wire}
+	r := &Remote{Client: remoting.NewClient(nil, dial, wire), dial: dial, wire: wire, spareReads: semaphore.NewWeighted(spareReads)}
 	r.names = route.NewNameServers(route.Addresses{Fixed: nameServers}, route.AsServer(r.Client), 2*time.Second)
 	return r
 }

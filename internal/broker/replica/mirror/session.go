@@ -19,12 +19,13 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// session copies the log over one connection. It holds one response and one incomplete record in memory, whatever the lag is.
+// session copies the log over one connection. It holds a few responses and one incomplete record in memory, whatever the lag is.
 type session struct {
 	f       *Follower
 	link    Link
 	source  Source
 	goddard bool
+	ahead   *readAhead         // is used only with a Goddard source
 	asks    chan chan struct{} // see awaitLog
 	wake    chan struct{}
 	ended   chan struct{}
@@ -68,6 +69,8 @@ func (f *Follower) runSession(ctx context.Context) error {
 		asks: make(chan chan struct{}, 8), wake: make(chan struct{}, 1), ended: make(chan struct{}),
 	}
 	defer close(s.ended)
+	s.ahead = f.d.Remote.newReadAhead(s.link)
+	defer s.ahead.discard()
 	if err = s.open(ctx); err == nil { // first: the settings of a source with another history do not belong to this log
 		err = f.d.Inherit(s.link.Settings)
 	}
@@ -98,7 +101,7 @@ func (s *session) open(ctx context.Context) (err error) {
 		return err
 	}
 	if s.goddard = IsGoddard(s.link.Settings); s.goddard {
-		s.source = goddardSource{s.link, f.d.Format}
+		s.source = goddardSource{s.link, f.d.Format, s.ahead}
 	} else if s.source, err = f.d.Java(ctx, s.link); err != nil {
 		return err
 	}
