@@ -45,6 +45,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/produce/producers"
 	"github.com/goddard-mq/goddard/internal/broker/replica/cutover"
 	"github.com/goddard-mq/goddard/internal/broker/replica/datasettings"
+	"github.com/goddard-mq/goddard/internal/broker/replica/heartbeat"
 	"github.com/goddard-mq/goddard/internal/broker/replica/isolation"
 	"github.com/goddard-mq/goddard/internal/broker/replica/mirror"
 	"github.com/goddard-mq/goddard/internal/broker/replica/registration"
@@ -155,7 +156,8 @@ type Broker struct {
 
 	// The following parts connect to name servers, controllers and other brokers.
 	client        *remoting.Client // sends every request that is not a registration, including heartbeats
-	registrations *remoting.Client // only registers this broker with the name servers
+	registrations *remoting.Client // only registers this broker with the name servers; nil with Deps.Registrations
+	heartbeats    *heartbeat.Sender
 	newClient     func(remoting.Handler) *remoting.Client
 	nameServers   *route.NameServers
 	registrar     *registration.Registrar

@@ -27,6 +27,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/environ"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -71,6 +72,9 @@ type Deps struct {
 	Memory *budget.Budget
 	// Heartbeats sends the heartbeats of all brokers of the process together. If it is nil, the broker sends its own.
 	Heartbeats *heartbeat.Sender
+	// Registrations has the connections through which all brokers of the process register with the name servers. If it is
+	// nil, the broker has its own.
+	Registrations *remoting.Client
 	// Disks has the backlogs of all brokers of the process. If it is nil, the broker counts only its own.
 	Disks *diskshare.Ledger
 

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
+	"github.com/goddard-mq/goddard/internal/broker/replica/heartbeat"
 	"github.com/goddard-mq/goddard/internal/broker/replica/upgrade"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/cluster/migration"
@@ -79,7 +80,7 @@ func (b *Broker) mirrors() bool { return b.mirror != nil && b.mirror.Standing().
 
 // otherMembers asks the controllers or the name servers for the other brokers of the group.
 func (b *Broker) otherMembers() ([]dataformat.Member, error) {
-	q := formatQuery{cfg: b.cfg.Load(), client: b.client, nameServers: b.nameServers}
+	q := formatQuery{cfg: b.cfg.Load(), client: b.client, controllers: b.heartbeats, nameServers: b.nameServers}
 	return q.members()
 }
 
@@ -90,6 +91,7 @@ const formatTimeout = 2 * time.Second
 type formatQuery struct {
 	cfg         *Config
 	client      *remoting.Client
+	controllers *heartbeat.Sender // It has connections to the controllers already.
 	nameServers *route.NameServers
 }
 
@@ -114,7 +116,7 @@ func (q *formatQuery) members() ([]dataformat.Member, error) {
 func (q *formatQuery) fromControllers() ([]dataformat.Member, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), formatTimeout)
 	defer cancel()
-	name, self, addrs := q.cfg.Identity.Name, q.cfg.Identity.Registered().Addr, q.cfg.Replication.Controllers
+	name, self, addrs := q.cfg.Identity.Name, q.cfg.Identity.Registered().Addr, q.controllers.Recipients(q.cfg.Replication.Controllers)
 	req := &remoting.Command{Code: protocol.ControllerGetSyncStateData, Body: javajson.Marshal([]string{name}, javajson.Standard)}
 	if id := q.cfg.Replication.ControllerCluster; id != "" {
 		req.Fields.Add(protocol.ControllerClusterField, id)
@@ -127,7 +129,7 @@ func (q *formatQuery) fromControllers() ([]dataformat.Member, error) {
 	for _, addr := range addrs {
 		go func() {
 			var a answer
-			resp, err := q.client.Call(ctx, addr, req)
+			resp, err := q.controllers.Call(ctx, addr, req)
 			a.err = decodeAnswer(resp, err, &a.data)
 			answers <- a
 		}()

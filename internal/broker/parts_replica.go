@@ -64,7 +64,10 @@ func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 	// With many topics, a registration can take a second. A heartbeat to a controller could time out if it had to wait
 	// for that. So registrations get their own client. They then never share a connection with heartbeats, even if one
 	// server is both a controller and a name server.
-	b.registrations = b.newClient(nil)
+	if d.Registrations == nil {
+		b.registrations = b.newClient(nil)
+	}
+	b.heartbeats = cmp.Or(d.Heartbeats, heartbeat.NewSender(b.client))
 	addrs := route.Addresses{Fixed: b.cfg.Load().Names.Addrs}
 	b.nameServers = route.NewNameServers(addrs, route.AsServer(b.client), clients.RouteTimeout)
 	id := &b.cfg.Load().Identity
@@ -73,7 +76,7 @@ func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 	rack := d.Rack
 	b.registrar = registration.New(registration.Options{
 		Logger: b.log,
-		Client: b.registrations,
+		Client: cmp.Or(d.Registrations, b.registrations),
 		Topics: b.topics,
 		Config: func() *registration.Config { return &b.cfg.Load().Names },
 		Broker: func() registration.Broker {
@@ -115,7 +118,7 @@ func (b *Broker) createRole(d *Deps, forStore *store.Deps) (err error) {
 		Key:         d.Key,
 		Slaves:      d.Slaves,
 		Client:      b.client,
-		Heartbeats:  cmp.Or(d.Heartbeats, heartbeat.NewSender(b.client)),
+		Heartbeats:  b.heartbeats,
 		Registrar:   b.registrar,
 		State:       b.state,
 		Inventory:   b.inventory,

@@ -10,6 +10,7 @@ import (
 	"cmp"
 	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -43,6 +44,15 @@ func (c *Controller) LinkReport(serves bool) protocol.LinkReport {
 	defer v.mu.Unlock()
 	report := v.live.reach.Report(time.Now())
 	report.ServesAll = serves && report.Probes && len(v.missedMastersLocked()) == 0
+	if v.isLeader {
+		var slow []string
+		for server := range v.live.verdict {
+			if v.hasSlowLinkLocked(server) {
+				slow = append(slow, server)
+			}
+		}
+		report.SlowLinks = strings.Join(slow, ";")
+	}
 	return report
 }
 

@@ -74,8 +74,8 @@ type Config struct {
 	// Memory is the memory budget that all roles of the process share. If it is nil, the controller has its own.
 	Memory *budget.Budget
 
-	// Changed is called when servers have joined or left the cluster, and when the groups of a server may have changed.
-	// It must not block. It may be nil.
+	// Changed is called when servers have joined or left the cluster, and when the voters or the groups of a server may
+	// have changed. It must not block. It may be nil.
 	Changed func()
 	// Stopping reports whether the server drains before a planned stop. It may be nil.
 	Stopping func() bool

@@ -22,6 +22,7 @@
 //   - A broker is suspect if it may have lost messages that it had confirmed, for example in a power cut. It is
 //     normally not elected.
 //   - A voter is a controller that takes part in raft's elections.
+//   - A bystander is a controller that gets no heartbeats of brokers, because it has no vote (audience.go).
 //   - The leader is the voter that raft has elected. Only the leader adds new events to the raft log.
 //   - The raft loop is the loop that runs raft, in the method consensus.run.
 //   - The goroutine of consensus is the goroutine that runs the raft loop.

@@ -22,10 +22,19 @@ func (c *Controller) Foremost() bool {
 	runsBroker := map[string]bool{}
 	for _, g := range v.state.Groups {
 		for _, r := range g.Replicas {
-			runsBroker[r.Server] = runsBroker[r.Server] || v.live.Alive(now, g, r)
+			runsBroker[r.Server] = runsBroker[r.Server] || v.runsLocked(now, g, r)
 		}
 	}
-	chosen, found := foremost(v.state.Nodes, v.leader, runsBroker)
+	// Bystanders come last, because they know least about the brokers.
+	var nodes, bystanders []Node
+	for _, n := range v.state.Nodes {
+		if v.isBystanderLocked(n.ID) {
+			bystanders = append(bystanders, n)
+		} else {
+			nodes = append(nodes, n)
+		}
+	}
+	chosen, found := foremost(append(nodes, bystanders...), v.leader, runsBroker)
 	return !found || chosen == v.id
 }
 

@@ -19,7 +19,7 @@ type heartbeats struct {
 }
 
 // heartbeat serves 904. The response has the state of the group, so that a broker that has missed a notification learns
-// it soon. Each controller answers, because each may become leader.
+// it soon. Each voter gets the heartbeats and answers, because each may become leader.
 func (hb *heartbeats) heartbeat(x *remoting.Exchange) (*remoting.Command, error) {
 	var q protocol.BrokerHeartbeatRequest
 	if err := header.Decode(x.Request.Fields, &q); err != nil {

@@ -62,9 +62,9 @@ func (qs *queries) clusterStateLocked(now time.Time) *protocol.ClusterState {
 		group.Succession = qs.view.live.successionForStop(now, g)
 		placed := qs.view.state.Placement.Group(g.Name)
 		for _, r := range g.Replicas {
-			runs := qs.view.live.Alive(now, g, r)
+			runs := qs.view.runsLocked(now, g, r)
 			if next := g.successorOf(r); !runs && next != nil &&
-				(!g.IsInSync(r.ID) || qs.view.live.Alive(now, g, next)) {
+				(!g.IsInSync(r.ID) || qs.view.runsLocked(now, g, next)) {
 				continue
 			}
 			group.Brokers = append(group.Brokers, protocol.BrokerState{

@@ -61,11 +61,20 @@ func (hg *healthGuard) judgeLocked(now time.Time) {
 	}
 }
 
-// HasSlowLink reports whether this server is impaired because of its network.
+// HasSlowLink reports whether this server is impaired because of its network. A bystander has no health reports, and
+// relies on the leader.
 func (c *Controller) HasSlowLink() bool {
 	c.view.mu.Lock()
 	defer c.view.mu.Unlock()
-	r := c.view.live.verdict[nodeName(c.view.id)]
+	if c.view.bystander {
+		return c.view.live.reach.FindsLinkSlow(nodeName(c.view.leader))
+	}
+	return c.view.hasSlowLinkLocked(nodeName(c.view.id))
+}
+
+// hasSlowLinkLocked reports whether this controller finds a server impaired because of its network.
+func (v *view) hasSlowLinkLocked(server string) bool {
+	r := v.live.verdict[server]
 	return r.Impaired && slices.Contains([]health.Cause{health.SlowNetwork, health.SlowMaster, health.SlowFollower},
 		r.Cause)
 }

@@ -37,6 +37,7 @@ func (d *driver) leads(leader uint64, self bool) {
 	v.leader = leader
 	v.isLeader = self
 	if changed {
+		v.updateBystanderLocked()
 		v.live.Leads()
 		d.placer.leaderChangedLocked(time.Now())
 	}
@@ -55,7 +56,7 @@ func (d *driver) leads(leader uint64, self bool) {
 	d.membership.leaderChanged()
 }
 
-// tick implements observer. Every controller renews what it knows about the brokers. The leader then acts on it.
+// tick implements observer. Every voter renews what it knows about the brokers. The leader then acts on it.
 func (d *driver) tick(now time.Time) {
 	if d.stalls.endWait() {
 		d.leads(d.consensus.leader, d.consensus.self) // During the stall, the view may have dropped the leader.
@@ -64,9 +65,11 @@ func (d *driver) tick(now time.Time) {
 	v.mu.Lock()
 	v.live.Check(now, v.checkIntervalLocked())
 	v.live.Place(v.state.Placement)
-	d.health.judgeLocked(now)
 	d.linkGuard.updateLocked(now)
-	d.elections.planHandoverLocked(now)
+	if !v.bystander {
+		d.health.judgeLocked(now)
+		d.elections.planHandoverLocked(now)
+	}
 	leader := v.leader
 	v.mu.Unlock()
 	d.leaderWatch.checkLeader(now, leader)

@@ -60,7 +60,7 @@ type Heartbeat struct {
 }
 
 // Liveness stores the last heartbeat of each broker, and decides when a group needs another master. Every controller
-// has its own Liveness, and brokers send heartbeats to all controllers. A new leader therefore knows for how long each
+// has its own Liveness, and brokers send heartbeats to all voters. A new leader therefore knows for how long each
 // broker has been silent. No method reads the clock: the caller passes the time.
 type Liveness struct {
 	brokers map[brokerKey]*contact

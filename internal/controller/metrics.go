@@ -174,7 +174,7 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 	for _, g := range c.view.state.Groups {
 		live := int64(0)
 		for _, r := range g.Replicas {
-			if c.view.live.Alive(now, g, r) {
+			if c.view.runsLocked(now, g, r) {
 				live++
 			}
 		}

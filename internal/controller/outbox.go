@@ -88,7 +88,7 @@ func (o *outbox) noteSender(id uint64, addr string) {
 	o.view.mu.Unlock()
 }
 
-// connect keeps connections to all controllers and brokers.
+// connect keeps connections to all controllers and, unless this controller is a bystander, to all brokers.
 func (o *outbox) connect() {
 	addrs := map[string]bool{}
 	for _, n := range o.view.state.Nodes {
@@ -96,9 +96,11 @@ func (o *outbox) connect() {
 			addrs[o.view.addrOfNode(n)] = true
 		}
 	}
-	for _, g := range o.view.state.Groups {
-		for _, r := range g.Replicas {
-			addrs[r.Addr] = true
+	if !o.view.bystander {
+		for _, g := range o.view.state.Groups {
+			for _, r := range g.Replicas {
+				addrs[r.Addr] = true
+			}
 		}
 	}
 	o.links.set(addrs)

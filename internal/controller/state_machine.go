@@ -115,6 +115,9 @@ func (sm *stateMachine) apply(b []byte) error {
 	if r.Err == nil && (e.Event.Register != nil || e.Event.ApplyID != nil || e.Event.Remove != nil || changed) {
 		sm.outbox.connect()
 	}
+	if e.Event.Upgrade != nil {
+		sm.nodesChanged() // The controllers without a vote may have become bystanders.
+	}
 	if e.Event.Metadata != nil {
 		sm.metadataWake.signal()
 	}
@@ -153,6 +156,7 @@ func (sm *stateMachine) nodesChanged() {
 	sm.view.mu.Lock()
 	sm.view.forgetMovesLocked()
 	sm.view.voters = slices.Clone(sm.consensus.conf.GetVoters())
+	sm.view.updateBystanderLocked()
 	if i := slices.IndexFunc(sm.view.state.Nodes, func(n Node) bool { return n.ID == sm.view.id }); i >= 0 {
 		sm.view.addr = sm.view.addrOfNode(sm.view.state.Nodes[i])
 		select {

@@ -31,6 +31,7 @@ type view struct {
 	isLeader    bool      // This server is the leader.
 	leaderHeard time.Time // When the last message of the leader arrived.
 	voters      []uint64  // A copy of the voters in raft's configuration.
+	bystander   bool      // This controller gets no heartbeats, see audience.go. It changes like state.
 	joinedAt    time.Time // When joined was closed.
 	addr        string    // The address of this server.
 	book        addressBook

@@ -16,14 +16,12 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker"
-	"github.com/goddard-mq/goddard/internal/broker/replica/heartbeat"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/scrub"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/controller"
 	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/node/metrics"
 	"github.com/goddard-mq/goddard/internal/store"
-	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
 // brokerPart is a running broker.
@@ -169,16 +167,17 @@ func (n *node) startBroker(ctx context.Context, name string, cfg *broker.Config,
 		Disks:   &n.disks,
 		Version: n.cfg.Version,
 
-		Heartbeats: n.heartbeats,
-		Metadata:   n.metadata,
-		KeyValues:  n.nameServer.KeyValues,
-		Gate:       n.gate(),
-		Users:      n.users,
-		Quotas:     n.quotas,
-		Routes:     n.brokerRoutes(),
-		Pinned:     n.cfg.Pinned,
-		InFile:     n.cfg.InFile,
-		Original:   n.originalSettings(own),
+		Heartbeats:    n.shared.heartbeats,
+		Registrations: n.registrationClient(),
+		Metadata:      n.metadata,
+		KeyValues:     n.nameServer.KeyValues,
+		Gate:          n.gate(),
+		Users:         n.users,
+		Quotas:        n.quotas,
+		Routes:        n.brokerRoutes(),
+		Pinned:        n.cfg.Pinned,
+		InFile:        n.cfg.InFile,
+		Original:      n.originalSettings(own),
 
 		Alone:            n.cfg.Alone,
 		MayGetNamespaces: !cfg.Replication.Controller && n.cfg.mayGetNamespaces(),
@@ -300,15 +299,4 @@ func (n *node) changesFor(b *brokerPart, changes []config.KV) ([]config.KV, erro
 		changes[i].Value, _ = config.Get(loaded.Broker, changes[i].Key)
 	}
 	return changes, nil
-}
-
-// openHeartbeats creates the connections that the brokers share for their requests to the controllers.
-func (n *node) openHeartbeats(context.Context) error {
-	wire := n.signedWire()
-	wire.Logger = n.log
-	wire.Language = remoting.LanguageGo // A server that stops then still answers the requests that are on their way.
-	client := remoting.NewClient(nil, n.key.Dial, wire)
-	n.stopFuncs = append(n.stopFuncs, client.Close)
-	n.heartbeats = heartbeat.NewSender(client)
-	return nil
 }

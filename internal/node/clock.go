@@ -5,7 +5,6 @@ package node
 
 import (
 	"context"
-	"log/slog"
 	"slices"
 	"time"
 
@@ -23,16 +22,13 @@ func (n *node) now() time.Time { return n.clock.Now() }
 // stores with a wrong time.
 func (n *node) startClock(ctx context.Context) error {
 	n.registry.MustRegister(n.clock.Metric())
-	wire := n.signedWire()
-	wire.Logger, wire.Language, wire.DialTimeout = slog.New(slog.DiscardHandler), remoting.LanguageGo, time.Second
-	client := remoting.NewClient(nil, n.key.Dial, wire)
 	var configured []string
 	if b := n.cfg.Broker; b != nil && b.Replication.Controller {
 		configured = slices.Clone(b.Replication.Controllers)
 	}
 	peers := clock.Peers{
 		Self: n.identity().ID,
-		Ask:  func(ctx context.Context, addr string) (clock.Reading, error) { return n.readClock(ctx, client, addr) },
+		Ask:  n.readClock,
 		Addrs: func() []string {
 			if c := n.self.controller.Load(); c != nil {
 				return c.Peers()
@@ -45,7 +41,7 @@ func (n *node) startClock(ctx context.Context) error {
 	}
 	n.background("clock", func(ctx context.Context) error {
 		n.clock.Run(ctx, peers, n.log)
-		return client.Close()
+		return nil
 	})
 	select {
 	case <-n.clock.Checked():
@@ -55,9 +51,9 @@ func (n *node) startClock(ctx context.Context) error {
 }
 
 // readClock asks another server for its times. The request is also the probe of the link to that server.
-func (n *node) readClock(ctx context.Context, client *remoting.Client, addr string) (clock.Reading, error) {
+func (n *node) readClock(ctx context.Context, addr string) (clock.Reading, error) {
 	began := time.Now()
-	id, err := askIdentity(ctx, client, addr)
+	id, err := askIdentity(ctx, n.shared.controllers, addr)
 	if c := n.self.controller.Load(); c != nil {
 		c.NoteProbe(addr, id.ID, reach.Probe{Began: began, Ended: time.Now(), Answered: err == nil, Report: id.LinkReport})
 	}

@@ -50,7 +50,7 @@ const defaultGroups = 3
 func (n *node) newController() (*controller.Controller, error) {
 	n.joinOnlyItself()
 	c := n.cfg.Cluster
-	cfg := controller.Config{FS: n.protect(n.cfg.Env.PrivateFS(), c.Dir), Dir: c.Dir, Join: c.Join, Key: n.key, Gate: n.gate(), Memory: n.cfg.Memory, Logger: n.log, Changed: n.clusterChanged, Group: defaultGroup, Cluster: broker.DefaultConfig().Identity.Cluster}
+	cfg := controller.Config{FS: n.protect(n.cfg.Env.PrivateFS(), c.Dir), Dir: c.Dir, Join: c.Join, Key: n.key, Gate: n.gate(), Memory: n.cfg.Memory, Logger: n.log, Changed: n.controllerChanged, Group: defaultGroup, Cluster: broker.DefaultConfig().Identity.Cluster}
 	cfg.AccessUndecided = n.cfg.Access == nil && !n.cfg.AccessDeclined
 	cfg.Stopping = n.health.stopping.Load
 	host, port := "", int32(0)
@@ -176,6 +176,15 @@ func (n *node) serversOf(info controller.Info) (nameServers, controllers []strin
 		return slices.Compact(addrs)
 	}
 	return add(info.NameServers), add(info.Controllers)
+}
+
+// controllerChanged implements controller.Config.Changed. A new voter expects heartbeats at once, so that change does not
+// wait for the goroutine that applies the others.
+func (n *node) controllerChanged() {
+	if c := n.self.controller.Load(); c != nil {
+		n.shared.heartbeats.Omit(c.Bystanders())
+	}
+	n.clusterChanged()
 }
 
 // clusterChanged is called when servers have joined or left the cluster, or groups have moved.

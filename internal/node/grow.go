@@ -168,7 +168,7 @@ func (n *node) becomeCluster(ctx context.Context, q protocol.ControllerJoinReque
 	c, err := controller.New(controller.Config{
 		FS: n.protect(n.cfg.Env.PrivateFS(), n.cfg.ControllerDir), Dir: n.cfg.ControllerDir, Addr: addr, NameServer: true, NewID: uint64(n.ownID), Cluster: b.Identity.Cluster, Group: b.Identity.Name, Groups: 1, HasData: true,
 		Replicas: int(q.Replicas), PlacedGroups: 1, Report: n.serverReport(b.Identity.Name),
-		Key: n.key, Gate: n.gate(), Changed: n.clusterChanged, Logger: n.log, Metrics: n.registry,
+		Key: n.key, Gate: n.gate(), Changed: n.controllerChanged, Logger: n.log, Metrics: n.registry,
 	})
 	if err != nil {
 		n.joinFailures.Failed(n.log, slog.LevelError, "another server cannot join, because the controller of this one does not start", "err", err)

@@ -18,7 +18,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/quota"
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/backup/schedule"
-	"github.com/goddard-mq/goddard/internal/broker/replica/heartbeat"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/diskshare"
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/budget/usage"
@@ -72,7 +71,7 @@ type node struct {
 	backups     *schedule.Scheduler // nil if no backups are scheduled
 	quotas      *quota.Limiter
 	disks       diskshare.Ledger // has the backlogs of the brokers
-	heartbeats  *heartbeat.Sender
+	shared      sharedConnections
 	metadata    *metadata.Store
 	users       *auth.Directory
 	brokerUsers *auth.BrokerUsers      // nil unless the process is a name server that learns them

@@ -84,11 +84,11 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	n.startExporter(ctx)
 	n.startPush()
 	steps := []func(context.Context) error{
+		n.openSharedConnections,
 		n.newListeners,
 		n.startNameServer,
 		n.startController,
 		n.startClock,
-		n.openHeartbeats,
 		n.startBrokers,
 		n.startProxy,
 		n.startKafka,

@@ -122,6 +122,17 @@ func (m *Map) AnotherServesAll(now time.Time) bool {
 	return false
 }
 
+// Answers reports whether a server has answered recently, or is this server.
+func (m *Map) Answers(now time.Time, server string) bool {
+	return server == m.self || m.peers[server].answers(now)
+}
+
+// FindsLinkSlow reports whether the last answer of the given server has named this one as having a slow link.
+func (m *Map) FindsLinkSlow(server string) bool {
+	p := m.peers[server]
+	return p != nil && slices.Contains(split(p.report.SlowLinks), m.self)
+}
+
 // split returns the ids in a list of a protocol.LinkReport.
 func split(list string) []string {
 	return strings.FieldsFunc(list, func(r rune) bool { return r == ';' })

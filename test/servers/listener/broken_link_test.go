@@ -108,8 +108,7 @@ func TestServerThatMissesAMasterStopsServingUnlessAllMissOne(t *testing.T) {
 func TestCutOffServerWithoutAVoteStopsServing(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		s := startSite(t, 4, "--listener", outside)
-		servers := s.stateAt(s.Servers[0]).Servers
-		lone := s.Servers[slices.IndexFunc(servers, func(at protocol.ServerState) bool { return !at.Votes })]
+		lone := s.withoutVote()
 		s.behind.Store(lone)
 		s.wantStatus("", "/servingz", "200")
 		around := virtual.Around(lone.Host)

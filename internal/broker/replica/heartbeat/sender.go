@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package heartbeat sends the heartbeats of all brokers of a server to the controllers.
+// Package heartbeat sends the heartbeats of all brokers of a server to the controllers that vote.
 //
 // The brokers share one connection to each controller, and their heartbeats travel in one write. The controller answers
 // them with one write, too. So a server pays for about one heartbeat, however many brokers it runs.
@@ -33,7 +33,8 @@ const (
 
 // Sender gathers the heartbeats of the brokers of a server. It is safe for concurrent use.
 type Sender struct {
-	client *remoting.Client
+	client  *remoting.Client
+	omitted vsync.Pointer[[]string] // The argument of Omit.
 
 	mu      vsync.Mutex
 	brokers int              // The number of calls of Run in progress.
@@ -44,6 +45,22 @@ type Sender struct {
 
 // NewSender returns a Sender that uses the connections of a client. The caller closes the client.
 func NewSender(client *remoting.Client) *Sender { return &Sender{client: client} }
+
+// Omit names the controllers that need no heartbeats, because they have no vote. It does not block.
+func (s *Sender) Omit(addrs []string) { s.omitted.Store(&addrs) }
+
+// Recipients returns those of the given controllers that get heartbeats. These are all of them if none would be left.
+func (s *Sender) Recipients(controllers []string) []string {
+	omitted := s.omitted.Load()
+	if omitted == nil || len(*omitted) == 0 {
+		return controllers
+	}
+	rest := slices.DeleteFunc(slices.Clone(controllers), func(addr string) bool { return slices.Contains(*omitted, addr) })
+	if len(rest) == 0 {
+		return controllers
+	}
+	return rest
+}
 
 // Call sends another request to a controller. It uses the connection of the heartbeats, so it overtakes none of them.
 func (s *Sender) Call(ctx context.Context, addr string, req *remoting.Command) (*remoting.Command, error) {

@@ -60,6 +60,7 @@ func (b *fakeBroker) Ended(addr string, _ *remoting.Command, err error) {
 type server struct {
 	a, b    fakeController
 	brokers [3]fakeBroker
+	sender  *Sender
 }
 
 // runServer calls test in virtual time, 100 ms after a beat and after the first heartbeats.
@@ -79,6 +80,7 @@ func runServer(t *testing.T, test func(t *testing.T, s *server)) {
 			return countedConn{near, &c.writes}, err
 		}, remoting.DefaultConfig())
 		sender := NewSender(client)
+		s.sender = sender
 		for i := range s.brokers {
 			b := &s.brokers[i]
 			b.ask = make(chan struct{}, 1)
@@ -163,6 +165,23 @@ func TestSilentControllerDelaysNoOtherAndGetsANewConnection(t *testing.T) {
 		}
 		if silence := time.Duration(s.brokers[0].silence.Load()); silence < reconnectAfter {
 			t.Errorf("the longest reported silence is %s", silence)
+		}
+	})
+}
+
+func TestControllerWithoutAVoteGetsNoHeartbeats(t *testing.T) {
+	runServer(t, func(t *testing.T, s *server) {
+		s.sender.Omit([]string{"a"})
+		a, b := s.a.writes.Load(), s.b.writes.Load()
+		time.Sleep(10 * Interval)
+		if a, b = s.a.writes.Load()-a, s.b.writes.Load()-b; a != 0 || b != 10 {
+			t.Errorf("%d and %d writes", a, b)
+		}
+		answered := s.brokers[0].answered.Load()
+		s.sender.Omit(nil)
+		time.Sleep(Interval)
+		if s.brokers[0].answered.Load() != answered+1 || time.Duration(s.brokers[0].silence.Load()) > Interval {
+			t.Error("the heartbeats must begin again, without a reported silence")
 		}
 	})
 }

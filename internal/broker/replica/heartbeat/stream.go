@@ -6,6 +6,8 @@ package heartbeat
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -61,13 +63,13 @@ type stream struct {
 	ended []outcome
 }
 
-// Run sends the heartbeats of a broker to all controllers until ctx ends. A silent controller delays no other one.
+// Run sends the heartbeats of a broker to the Recipients until ctx ends. A silent controller delays no other one.
 func (s *Sender) Run(ctx context.Context, b Broker) {
 	st := &stream{sender: s, broker: b, contacts: map[string]*contact{}, wake: make(chan struct{}, 1)}
 	defer st.connecting.Wait()
 	s.count(1)
 	defer s.count(-1)
-	flushAll(st.send(ctx, b.Controllers(), false))
+	flushAll(st.send(ctx, st.recipients(), false))
 	beat := time.NewTimer(sleep.UntilBeat(Interval))
 	defer beat.Stop()
 	for {
@@ -77,13 +79,23 @@ func (s *Sender) Run(ctx context.Context, b Broker) {
 		case <-beat.C:
 			beat.Reset(sleep.UntilBeat(Interval))
 			st.receive(ctx)
-			s.gather(st.send(ctx, b.Controllers(), false))
+			s.gather(st.send(ctx, st.recipients(), false))
 		case <-b.Ask:
-			flushAll(st.send(ctx, b.Controllers(), true))
+			flushAll(st.send(ctx, st.recipients(), true))
 		case <-st.wake:
 			st.receive(ctx)
 		}
 	}
+}
+
+// recipients returns the controllers that get heartbeats now, and forgets the others. If one of those regains its vote,
+// the time in between must not count as a time without responses.
+func (st *stream) recipients() []string {
+	addrs := st.sender.Recipients(st.broker.Controllers())
+	maps.DeleteFunc(st.contacts, func(addr string, c *contact) bool {
+		return c.pending == nil && !slices.Contains(addrs, addr)
+	})
+	return addrs
 }
 
 // send begins a heartbeat to each address that is not waiting for one. It returns the connections that must be flushed.

@@ -7,6 +7,8 @@
 // registers at its start, and as soon as a topic changes. At regular intervals it renews the registration, and sends the
 // topics again only if the name server needs them (repeat.go). It unregisters when it stops.
 //
+// The brokers of a server in a cluster with controllers share one connection to each name server.
+//
 // The package sends the requests REGISTER_BROKER (103), UNREGISTER_BROKER (104) and QUERY_DATA_VERSION (322).
 //
 // The package corresponds to RocketMQ's class BrokerOuterAPI. It does not support these features of RocketMQ:

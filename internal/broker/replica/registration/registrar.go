@@ -33,7 +33,7 @@ const (
 // Options configures a Registrar.
 type Options struct {
 	Logger *slog.Logger
-	Client *remoting.Client // for the connections to name servers
+	Client *remoting.Client // for the connections to name servers, which other brokers may use too
 	Topics *topic.Table
 	Config func() *Config // returns the current settings
 	Broker func() Broker  // returns the current description of the broker
@@ -76,6 +76,8 @@ type nameServer struct {
 	// oneAddress is the connection to a name server that has ignored a mapped address, or nil. Such a name server gets the address for clients
 	// alone, as from a Java broker. Used by keepRegistered, and after its end.
 	oneAddress *remoting.Conn
+	// unanswered is true if the last request had no response in time. Used by keepRegistered, and after its end.
+	unanswered bool
 
 	role       bool                // the next registration has few topics, because the role of the broker has changed
 	full       bool                // the next registration is full
@@ -236,6 +238,7 @@ func (r *Registrar) keepRegistered(ctx context.Context, n *nameServer) {
 		if err == nil {
 			longest, err = maxRetry, r.register(ctx, n, conn, u)
 		}
+		n.unanswered = errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
 		r.finish(ctx, n, u, err)
 		if err != nil {
 			if errors.Is(err, syscall.ECONNREFUSED) {

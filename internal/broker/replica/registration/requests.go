@@ -249,11 +249,18 @@ func (r *Registrar) unregister() {
 	defer r.mu.Unlock()
 	var calls sync.WaitGroup
 	for addr, n := range r.servers {
-		if n.failed {
+		conn := r.Client.Current(addr)
+		if conn == nil {
+			continue // The registration has ended with its connection.
+		}
+		// Other brokers may keep the connection open. If this broker could remain registered, close it for all of them.
+		// The name server then removes them all, and the others register again.
+		if n.unanswered {
+			_ = conn.Close()
 			continue
 		}
 		calls.Go(func() {
-			_, err := r.Client.Call(ctx, addr, &remoting.Command{
+			_, err := conn.Call(ctx, &remoting.Command{
 				Code: protocol.UnregisterBroker,
 				Header: header.Of(protocol.UnregisterBrokerRequest{
 					BrokerName: broker.Name, BrokerAddr: n.describe(broker).Addr, ClusterName: broker.Cluster, BrokerID: broker.ID,
@@ -261,6 +268,7 @@ func (r *Registrar) unregister() {
 			})
 			if err != nil {
 				r.Logger.Debug("cannot unregister from name server", "addr", addr, "err", err)
+				_ = conn.Close()
 			}
 		})
 	}

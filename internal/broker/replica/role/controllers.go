@@ -37,7 +37,10 @@ var errNoLeader = errors.New("no controller answers, or they have no leader")
 // errUnknownGroup is returned if no broker of the group has registered with the controllers.
 var errUnknownGroup = errors.New("they do not know group")
 
-// callControllers sends a request to all controllers and returns the first response. Each of them passes it on to the leader, which
+// voters returns the controllers that get this broker's heartbeats and requests.
+func (f *failover) voters() []string { return f.d.Heartbeats.Recipients(f.d.Config().Controllers) }
+
+// callControllers sends a request to all voters and returns the first response. Each of them passes it on to the leader, which
 // accepts it once. So a controller that does not respond delays nothing.
 func (f *failover) callControllers(ctx context.Context, req *remoting.Command) (*remoting.Command, error) {
 	timeout := controllerTimeout
@@ -48,7 +51,7 @@ func (f *failover) callControllers(ctx context.Context, req *remoting.Command) (
 }
 
 func (f *failover) callControllersWithin(ctx context.Context, timeout time.Duration, req *remoting.Command) (*remoting.Command, error) {
-	addrs := f.d.Config().Controllers
+	addrs := f.voters()
 	f.addCluster(req)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

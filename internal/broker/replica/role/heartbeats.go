@@ -18,7 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// heartbeats sends heartbeats to all controllers until ctx ends. Their responses contain the newest decision, in case a
+// heartbeats sends heartbeats to all voters until ctx ends. Their responses contain the newest decision, in case a
 // notification was lost.
 func (f *failover) heartbeats(ctx context.Context) error {
 	f.d.Heartbeats.Run(ctx, heartbeat.Broker{

@@ -46,7 +46,7 @@ func (f *failover) leave() {
 	background.Notify(f.ask)
 	end := time.Now().Add(announceWait)
 	f.resign(resignWait, false)
-	for int(f.stopsSent.Load()) < len(f.d.Config().Controllers) && time.Now().Before(end) {
+	for int(f.stopsSent.Load()) < len(f.voters()) && time.Now().Before(end) {
 		time.Sleep(time.Millisecond)
 	}
 }

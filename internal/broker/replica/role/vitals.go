@@ -73,7 +73,7 @@ func (f *failover) measure(ctx context.Context) error {
 			FailedReads: disk.FailedReads,
 			LogEnd:      f.store.LogEnd(),
 			Confirmed:   f.store.Readable(),
-			RoundTrips:  f.vitals.roundTripsTo(f.d.Config().Controllers),
+			RoundTrips:  f.vitals.roundTripsTo(f.voters()),
 			Lags:        lags,
 		})
 		r.NoDescriptors = disk.NoDescriptors
