@@ -160,7 +160,7 @@ func (b *Broker) openCutover(_ context.Context, d *Deps) (err error) {
 func (b *Broker) tailRisk(started *Config) cutover.TailRisk {
 	replica := started.Identity.Role == brokerconfig.Slave
 	copied := replica && b.state.WasComplete() // it has followed a master since it was opened
-	electedInSync := started.Replication.Controller && started.Replication.AllAck
+	electedInSync := started.Replication.Controller && (started.Replication.AllAck || b.role.ElectedWithQuorum())
 	switch {
 	case b.store.LogEnd() == 0 && !b.store.Info().MayLackTail: // the broker group is new
 		return cutover.TailUnknown

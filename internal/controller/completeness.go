@@ -274,8 +274,8 @@ func (l *Liveness) succession(now time.Time, g *Group) protocol.Succession {
 	return protocol.Succession{Lack: strings.Join(lacks, ", "), Expected: expected && len(lacks) > 0}
 }
 
-// stopLagBytes and stopLagTime are the lags beyond which the followers of a master with a lease count as behind. A
-// smaller lag is normal, and the master waits for it when it stops.
+// stopLagBytes and stopLagTime are the lags beyond which the followers count as behind, if sends do not wait for them
+// all. A smaller lag is normal, and the master waits for it when it stops.
 const (
 	stopLagBytes = 1 << 20
 	stopLagTime  = 500 * time.Millisecond
@@ -288,7 +288,7 @@ func (l *Liveness) successionForStop(now time.Time, g *Group) *protocol.Successi
 		return &s
 	}
 	master := g.Replica(g.Master)
-	if master == nil || !master.Lease {
+	if !g.masterUsesLease() && (master == nil || g.laggards() == 0) {
 		return nil
 	}
 	next := l.best(now, g, l.completeFollowers(now, g), 0)

@@ -3,12 +3,13 @@
 
 package controller
 
-// Heartbeats tell the controllers how many copies a group has, and where. This file stores the two conclusions that
-// must outlast a restart of the controllers: Group.TwoCopies and Replica.Keeps.
+// Heartbeats tell the controllers how many copies a group has, and where. This file stores the conclusions that
+// must outlast a restart of the controllers: Group.TwoCopies, Group.Size, Group.Shrinks and Replica.Keeps.
 
 import (
 	"log/slog"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -21,6 +22,8 @@ type NoteCopies struct {
 	// event is refused.
 	SetEpoch  int32
 	TwoCopies bool
+	Size      int  `json:",omitempty"`
+	Shrinks   bool `json:",omitempty"`
 	// Keeps maps the id of a broker to its Replica.Keeps. The field is cleared for all other brokers.
 	Keeps map[int64]int64 `json:",omitempty"`
 }
@@ -30,11 +33,11 @@ var errGroupChanged = &protocol.Error{Code: protocol.SystemBusy, Remark: "the br
 // noteCopies applies a NoteCopies event.
 func (s *State) noteCopies(e *NoteCopies) (*Group, error) {
 	g := s.Group(e.Group)
-	if g == nil || g.SetEpoch != e.SetEpoch {
+	if g == nil || g.SetEpoch != e.SetEpoch || e.Size < 0 {
 		return g, errGroupChanged
 	}
-	if g.TwoCopies != e.TwoCopies {
-		g.TwoCopies = e.TwoCopies
+	if g.TwoCopies != e.TwoCopies || g.Size != e.Size || g.Shrinks != e.Shrinks {
+		g.TwoCopies, g.Size, g.Shrinks = e.TwoCopies, e.Size, e.Shrinks
 		g.SetEpoch++ // Brokers accept only a decision with a higher version, because some controllers may lag.
 	}
 	for _, r := range g.Replicas {
@@ -49,7 +52,9 @@ func (s *State) noteCopies(e *NoteCopies) (*Group, error) {
 // NextNote returns the event that brings the stored conclusions about a group up to date. It returns nil if they are up
 // to date.
 func (l *Liveness) NextNote(now time.Time, s *State, g *Group) *NoteCopies {
-	twoCopies := l.affordsTwoCopies(now, g, s.Placement.Group(g.Name))
+	placed := s.Placement.Group(g.Name)
+	twoCopies := l.affordsTwoCopies(now, g, placed)
+	size, shrinks := s.sizeForMajority(g, g.size(placed)), l.shrinks(now, g, placed)
 	stored, wanted := map[int64]int64{}, map[int64]int64{}
 	for _, r := range g.Replicas {
 		if r.Keeps != nil {
@@ -59,10 +64,27 @@ func (l *Liveness) NextNote(now time.Time, s *State, g *Group) *NoteCopies {
 			wanted[r.ID] = from
 		}
 	}
-	if twoCopies == g.TwoCopies && maps.Equal(stored, wanted) {
+	if twoCopies == g.TwoCopies && size == g.Size && shrinks == g.Shrinks && maps.Equal(stored, wanted) {
 		return nil
 	}
-	return &NoteCopies{Group: g.Name, SetEpoch: g.SetEpoch, TwoCopies: twoCopies, Keeps: wanted}
+	return &NoteCopies{Group: g.Name, SetEpoch: g.SetEpoch, TwoCopies: twoCopies, Size: size, Shrinks: shrinks, Keeps: wanted}
+}
+
+// settled returns the replicas that count as copies of a group. placed may be nil.
+func (g *Group) settled(placed *PlacedGroup) []*Replica {
+	return slices.DeleteFunc(slices.Clone(g.Replicas), func(r *Replica) bool {
+		// Java brokers are never in sync. A broker whose disk was replaced does not return.
+		return r.Registration == 0 || g.successorOf(r) != nil || moveOn(placed, r.Server) == protocol.MoveCopying
+	})
+}
+
+// size returns the number of copies that a group is meant to have now. placed may be nil.
+func (g *Group) size(placed *PlacedGroup) int {
+	size := len(g.settled(placed))
+	if placed != nil {
+		size = min(size, len(placed.Target)) // A group has an additional replica during a move.
+	}
+	return size
 }
 
 // affordsTwoCopies returns the value that Group.TwoCopies should have. placed may be nil.
@@ -71,21 +93,13 @@ func (l *Liveness) NextNote(now time.Time, s *State, g *Group) *NoteCopies {
 // since the group got that size, or since a recovery or a lossy election. Otherwise sends would stop for as long as the
 // first copy takes.
 func (l *Liveness) affordsTwoCopies(now time.Time, g *Group, placed *PlacedGroup) bool {
-	size, inSync := 0, 0
-	for _, r := range g.Replicas {
-		// Java brokers are never in sync. A broker whose disk was replaced does not return.
-		if r.Registration == 0 || g.successorOf(r) != nil || moveOn(placed, r.Server) == protocol.MoveCopying {
-			continue
-		}
-		size++
+	inSync := 0
+	for _, r := range g.settled(placed) {
 		if g.IsInSync(r.ID) && r.Suspect == "" && l.runs(now, g, r) {
 			inSync++
 		}
 	}
-	if placed != nil {
-		size = min(size, len(placed.Target)) // A group has an additional replica during a move.
-	}
-	return size >= 3 && (g.TwoCopies || inSync >= 2)
+	return g.size(placed) >= 3 && (g.TwoCopies || inSync >= 2)
 }
 
 // copyNotes proposes the events NoteCopies. It belongs to the goroutine of consensus.

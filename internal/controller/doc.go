@@ -16,7 +16,7 @@
 // # Terms
 //
 //   - The in-sync set of a broker group lists its in-sync replicas: the brokers that have every acknowledged message.
-//     Only these brokers can be elected.
+//     Only these brokers can be elected. If the group has a quorum, only so many of them are sure to have a message.
 //   - An epoch is the number of a master's term of office. Each election begins a new epoch.
 //   - The registration number of a broker counts the starts of its process.
 //   - A broker is suspect if it may have lost messages that it had confirmed, for example in a power cut. It is
@@ -113,6 +113,7 @@
 //
 //   - How are the candidates ranked? See Liveness.compareCandidates.
 //   - Which broker becomes the first master of a group? See Liveness.chooseFirst.
+//   - Which broker becomes the master if sends wait only for a majority? See majority.go.
 //   - Which broker becomes the master after a power cut? See Liveness.allLostMemory.
 //   - What if the controller's process was paused, and has missed heartbeats? See Liveness.Check.
 //   - How are the masters balanced over the servers? See spread.go.

@@ -115,15 +115,26 @@ func (el *elections) checkMaster(now time.Time, g *Group) {
 		return
 	}
 	if e != nil {
-		el.log.Info("electing a master", "group", g.Name, "reason", why)
+		if g.Fence == nil { // Otherwise the first step has logged it.
+			el.log.Info("electing a master", "group", g.Name, "reason", why)
+		}
 		el.elect(e, why, except != 0 || el.masterIsFaulty(g), func(Result) {})
 	}
 }
 
 // elect proposes an election and notifies the brokers of its result. A failover is logged as a warning.
 func (el *elections) elect(e *Elect, reason string, failover bool, done func(Result)) {
+	if e.Fence != nil {
+		e.Fence.Reason, e.Fence.Failover = reason, failover
+		el.fence(e, done)
+		return
+	}
 	old := el.view.state.Group(e.Group)
-	previous, set := old.addrsOf([]int64{old.Master}, nil), slices.Clone(old.InSync)
+	replaced := old.Master
+	if old.Fence != nil {
+		replaced, failover = old.Fence.Deposed, old.Fence.Failover
+	}
+	previous, set := old.addrsOf([]int64{replaced}, nil), slices.Clone(old.InSync)
 	el.view.mu.Lock()
 	lacks := el.view.live.missingInGroup(time.Now(), old, old.Replica(e.Master))
 	el.view.mu.Unlock()
@@ -153,6 +164,19 @@ func (el *elections) elect(e *Elect, reason string, failover bool, done func(Res
 			el.notify(g)
 		} else if !errors.Is(r.Err, errNotLeader) {
 			el.log.Warn("election refused", "group", e.Group, "err", r.Err)
+		}
+		done(r)
+	})
+}
+
+// fence proposes the first step of an election, and asks the brokers to report their logs. checkMaster takes the second
+// step.
+func (el *elections) fence(e *Elect, done func(Result)) {
+	el.electing[e.Group] = true
+	el.proposer.propose(Event{Elect: e}, func(r Result) {
+		delete(el.electing, e.Group)
+		if r.Err == nil {
+			el.notify(r.Group)
 		}
 		done(r)
 	})
@@ -189,5 +213,8 @@ func syncStateSetWith(g *Group, registrations map[int64]int64) []byte {
 		Epoch:         g.SetEpoch,
 		Registrations: registrations,
 		TwoCopies:     g.TwoCopies,
+		Quorum:        g.Quorum,
+		Size:          g.Size,
+		Shrinks:       g.Shrinks,
 	}, javajson.Standard)
 }

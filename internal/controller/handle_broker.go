@@ -37,7 +37,8 @@ func (reg *registry) registerBroker(x *remoting.Exchange, done func(*remoting.Co
 		done(nil, err)
 		return
 	}
-	if q.Suspect == "" && !q.Lease { // otherwise confirmed messages may be removed
+	// With leases, a failover may remove confirmed messages, so a shorter log proves nothing.
+	if g := reg.view.state.Group(q.BrokerName); q.Suspect == "" && (!q.Lease || (g != nil && g.Quorum > 0)) {
 		reg.view.mu.Lock()
 		q.Suspect = reg.view.live.LostData(q.BrokerName, q.BrokerID, q.LogEnd)
 		reg.view.mu.Unlock()
@@ -92,6 +93,7 @@ func (reg *registry) registerBroker(x *remoting.Exchange, done func(*remoting.Co
 				Registration: r.Replica.Registration,
 				Epoch:        q.Epoch,
 				LogEnd:       q.LogEnd,
+				LogEpoch:     q.LogEpoch,
 				Formats:      q.Formats,
 				Registering:  true,
 				// the default, until the first heartbeat. Otherwise the broker that registers last would be preferred
@@ -116,6 +118,7 @@ func (reg *registry) alterSyncStateSet(x *remoting.Exchange, done func(*remoting
 		Master:        q.MasterID,
 		Epoch:         q.MasterEpoch,
 		InSync:        set.Members,
+		Quorum:        set.Quorum,
 		SetEpoch:      set.Epoch,
 		Registrations: set.Registrations,
 	}

@@ -43,7 +43,14 @@ func (el *elections) electMaster(x *remoting.Exchange, done func(*remoting.Comma
 	// itself.
 	early := e != nil && q.ResignedEpoch == 0 &&
 		!(el.view.live.EndLease(now, g) && el.view.live.CanReplace(now, g, e.Master) && el.askToResignLocked(now, g, e))
+	// A running master hands over as soon as all followers have caught up. A fence could not elect a chosen one that lags.
+	if e != nil && e.Fence != nil && q.Designate && el.view.live.Alive(now, g, g.Replica(g.Master)) {
+		early = now.Sub(x.Arrived) < catchUpWait
+		e, err = nil, protocol.Errorf(protocol.ControllerElectMasterFailed,
+			"the master of group %s stays, because its followers have not caught up. Try again in a minute", g.Name)
+	}
 	el.view.mu.Unlock()
+	early = early || (g.Fence != nil && err != nil && now.Sub(x.Arrived) < reportWait)
 	_, incomplete := errors.AsType[incompleteError](err)
 	if early || (incomplete && q.Designate && now.Sub(x.Arrived) < reportWait) {
 		time.AfterFunc(tick, func() { el.consensus.call(func() { el.electMaster(x, done) }) })
@@ -68,7 +75,13 @@ func (el *elections) electMaster(x *remoting.Exchange, done func(*remoting.Comma
 	if cause != "" {
 		reason += ", because " + cause
 	}
-	el.elect(e, reason, el.masterIsFaulty(g), func(r Result) { done(electionResponse(g), r.Err) })
+	el.elect(e, reason, el.masterIsFaulty(g), func(r Result) {
+		if e.Fence != nil && r.Err == nil { // The election has a second step.
+			time.AfterFunc(tick, func() { el.consensus.call(func() { el.electMaster(x, done) }) })
+			return
+		}
+		done(electionResponse(g), r.Err)
+	})
 }
 
 // electionReason describes who has requested an election, for the log. asked: an administrator waits for the master to
@@ -90,6 +103,9 @@ func electionReason(q *protocol.ElectMasterRequest, e *Elect, asked bool) string
 // resignTime is how long a master has to resign before an administrator's request replaces it: until its next
 // heartbeat, and until its followers have all messages.
 const resignTime = 750 * time.Millisecond
+
+// catchUpWait is how long an administrator's request waits for the handover of a master that acknowledges by majority.
+const catchUpWait = 2500 * time.Millisecond
 
 // requestedHandover is a switch that an administrator has requested.
 type requestedHandover struct {
@@ -189,7 +205,7 @@ func (el *elections) electionFor(now time.Time, g *Group, q *protocol.ElectMaste
 			return &Elect{Group: g.Name, Master: r.ID}, nil
 		case q.Lossy:
 			return el.view.live.Force(now, g, r)
-		case !g.IsInSync(r.ID) || r.Suspect != "":
+		case !g.IsInSync(r.ID) || r.Suspect != "" || (g.Fence != nil && !el.view.live.isProven(now, g, r)):
 			return nil, protocol.Errorf(protocol.ControllerElectMasterFailed,
 				"broker %d of group %s may lack acknowledged messages", q.BrokerID, g.Name)
 		}

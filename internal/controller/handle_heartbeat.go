@@ -48,6 +48,8 @@ func (hb *heartbeats) heartbeat(x *remoting.Exchange) (*remoting.Command, error)
 	h := Heartbeat{
 		Registration:  q.Registration,
 		IsMaster:      q.IsMaster,
+		FencedEpoch:   q.FencedEpoch,
+		LogEpoch:      q.LogEpoch,
 		Full:          q.Full,
 		Health:        q.HealthReport,
 		Holdings:      q.Holdings,
@@ -63,7 +65,7 @@ func (hb *heartbeats) heartbeat(x *remoting.Exchange) (*remoting.Command, error)
 	if q.Stops {
 		hb.view.live.Stops(time.Now(), g, r)
 	}
-	if hb.view.isLeader && r.Lease && q.IsMaster && h.Epoch == g.Epoch {
+	if hb.view.isLeader && r.Lease && g.Quorum == 0 && q.IsMaster && h.Epoch == g.Epoch {
 		return nil, hb.extendLease(x, g.Name, r.ID)
 	}
 	return hb.heartbeatResponseLocked(g, r.ID, false), nil

@@ -57,6 +57,7 @@ func (qs *queries) clusterStateLocked(now time.Time) *protocol.ClusterState {
 			Name:    g.Name,
 			Cluster: g.Cluster,
 			Epoch:   g.Epoch,
+			Quorum:  g.Quorum,
 			Brokers: []protocol.BrokerState{},
 		}
 		group.Succession = qs.view.live.successionForStop(now, g)

@@ -5,6 +5,7 @@ package controller
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -41,6 +42,10 @@ type Heartbeat struct {
 	// IsMaster is true if the broker acts as the master in Epoch.
 	IsMaster bool
 	LogEnd   int64
+	// FencedEpoch is the epoch in which the broker has stopped copying and acknowledging for good, or 0.
+	FencedEpoch int32
+	// LogEpoch is the epoch of the last record in the log. It is known if FencedEpoch or Registering is set.
+	LogEpoch int32
 	// Confirmed is the offset in the log up to which consumers can read messages.
 	Confirmed int64
 	// Priority ranks the brokers in an election. The lowest value is preferred.
@@ -320,8 +325,7 @@ func (l *Liveness) ExtendLease(now time.Time, g *Group, id int64) bool {
 // keeps the lease from being extended for a while. After the result false, the caller must call EndLease again within
 // lease.Granted.
 func (l *Liveness) EndLease(now time.Time, g *Group) bool {
-	master := g.Replica(g.Master)
-	if master == nil || !master.Lease || !l.contactOf(now, g, master).ended.IsZero() {
+	if !g.masterUsesLease() || !l.contactOf(now, g, g.Replica(g.Master)).ended.IsZero() {
 		return true
 	}
 	t := l.timeOf(now, g)
@@ -335,6 +339,9 @@ func (l *Liveness) EndLease(now time.Time, g *Group) bool {
 // acknowledges messages that some members lack, so the member with the longest log has to be elected. The caller must
 // wait until EndLease has returned true.
 func (l *Liveness) KnowsLogEnds(now time.Time, g *Group) bool {
+	if !g.usesLeases() {
+		return true
+	}
 	t := l.timeOf(now, g)
 	// last is the latest time at which the old master can have acknowledged a message. If the group has no master, the
 	// master's process was restarted before the timers began.
@@ -355,13 +362,16 @@ func (l *Liveness) KnowsLogEnds(now time.Time, g *Group) bool {
 // under its lease. The caller must wait until EndLease has returned true.
 func (l *Liveness) CanReplace(now time.Time, g *Group, id int64) bool {
 	master := g.Replica(g.Master)
-	if master == nil || !master.Lease || !l.Alive(now, g, master) {
+	if !g.masterUsesLease() || !l.Alive(now, g, master) {
 		return true
 	}
 	t := l.timeOf(now, g)
 	old := l.contactOf(now, g, master)
 	return old.sent.After(t.began.Add(t.lease.End())) && l.contactOf(now, g, g.Replica(id)).LogEnd >= old.Confirmed
 }
+
+// masterRestarted is a reason for an election.
+const masterRestarted = "the process of the master was restarted"
 
 // NeedsMaster returns the reason why a group needs an election, or "" if it needs none. except is the id of a broker
 // that should not be elected, or 0. nodes is the number of servers that may have a broker of the group.
@@ -376,9 +386,12 @@ func (l *Liveness) NeedsMaster(now time.Time, g *Group, nodes int) (why string, 
 		}
 		return "the group is new", 0
 	}
+	if g.Fence != nil {
+		return g.Fence.Reason, g.Fence.Except
+	}
 	r := g.Replica(g.Master)
 	if r == nil {
-		return "the process of the master was restarted", 0
+		return masterRestarted, 0
 	}
 	if fault := l.fault(now, g, r); fault != "" {
 		if l.contactOf(now, g, r).stopped {
@@ -422,6 +435,8 @@ type ElectionError struct {
 	Why   string
 	// Stopped is true if the group has only one broker, and that broker was shut down. This is not a fault.
 	Stopped bool
+	// Pending is true if running brokers are about to report their logs, so that an election may soon be possible.
+	Pending bool
 }
 
 // Error returns the name of the group and the reason.
@@ -436,7 +451,7 @@ func (l *Liveness) Elect(now time.Time, g *Group, except int64) (*Elect, error) 
 	if err != nil && except != 0 {
 		e, err = l.Choose(now, g, 0)
 	}
-	if err == nil {
+	if err == nil && e.Fence == nil {
 		// Count the new master at once, because other groups may need a master in the same round.
 		l.masters[serverOf(g.Replica(e.Master))]++
 	}
@@ -445,7 +460,8 @@ func (l *Liveness) Elect(now time.Time, g *Group, except int64) (*Elect, error) 
 
 // Choose returns the event that elects the best live member of the in-sync set as the master. except is the id of a
 // broker that must not be elected, or 0. startingSet decides which of the other live members stay in the in-sync set.
-// The error is an *ElectionError.
+// If members may lack acknowledged messages, the event is the next step of chooseByMajority. The error is an
+// *ElectionError.
 func (l *Liveness) Choose(now time.Time, g *Group, except int64) (*Elect, error) {
 	if g.Epoch == 0 {
 		return l.chooseFirst(now, g)
@@ -466,6 +482,9 @@ func (l *Liveness) Choose(now time.Time, g *Group, except int64) (*Elect, error)
 		default:
 			live = append(live, r)
 		}
+	}
+	if g.laggards() > 0 {
+		return l.chooseByMajority(now, g, live, except)
 	}
 	best := l.best(now, g, live, except)
 	if best == nil {
@@ -616,9 +635,13 @@ func (l *Liveness) Force(now time.Time, g *Group, r *Replica) (*Elect, error) {
 		return nil, protocol.Errorf(protocol.ControllerMasterStillExist,
 			"broker %d (%s) is the master of group %s, and runs", master.ID, master.Addr, g.Name)
 	}
-	if e, err := l.Choose(now, g, 0); err == nil {
+	e, err := l.Choose(now, g, 0)
+	if err == nil {
 		return nil, protocol.Errorf(protocol.ControllerElectMasterFailed,
 			"broker %d of group %s becomes the master now, without a forced election", e.Master, g.Name)
+	}
+	if refusal, ok := errors.AsType[*ElectionError](err); ok && refusal.Pending {
+		return nil, protocol.Errorf(protocol.ControllerElectMasterFailed, "%v. Try again", err)
 	}
 	if l.contactOf(now, g, r).assumed {
 		return nil, protocol.Errorf(protocol.ControllerElectMasterFailed,

@@ -45,7 +45,9 @@ func (l *Liveness) NextMove(now time.Time, s *State, responds func(server string
 		}
 		// A broker can be elected just after it has lost its disk, so no copy goes before the new master has taken over.
 		leads := l.contactOf(now, g, master).ledEpoch == g.Epoch
-		stays := func(server string) bool { return !leads || server == master.Server || !l.mayRelease(now, g, server) }
+		stays := func(server string) bool {
+			return !leads || server == master.Server || !l.mayRelease(now, g, server) || g.needsCopyOn(server)
+		}
 		if server := placed.surplus(stays, inSync, responds); server != "" {
 			return Event{Release: &Release{Group: g.Name, Server: server, SetEpoch: g.SetEpoch}}, true
 		}

@@ -101,7 +101,8 @@ func (s *storage) recover(runs func(addr, self string) bool) (*State, error) {
 	// find out where their logs differ.
 	for _, g := range state.Groups {
 		g.MaxEpoch = max(g.MaxEpoch, g.Epoch) + minEpochGap + rand.Int32N(maxEpochGap-minEpochGap)
-		g.TwoCopies = false // The other replicas may be lost for good.
+		g.TwoCopies = false        // The other replicas may be lost for good.
+		g.Quorum, g.Fence = 0, nil // So an election must not wait for them either.
 	}
 	data, err := json.Marshal(state)
 	if err != nil {

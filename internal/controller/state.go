@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -116,6 +117,19 @@ type Group struct {
 	// TwoCopies is true if a master with minInSyncReplicas=0 needs a second in-sync replica to accept messages. See
 	// Liveness.affordsTwoCopies.
 	TwoCopies bool `json:"twoCopies,omitempty"`
+
+	// The next four fields are set only in groups that acknowledge by majority, and need data format 11. See
+	// majority.go.
+
+	// Quorum is the number of members of the in-sync set that have each acknowledged message, at least. If the set is
+	// not larger, all members have it. The master sets the value, and an election keeps it.
+	Quorum int `json:"quorum,omitempty"`
+	// Size is the number of replicas of which a quorum must be a majority.
+	Size int `json:"size,omitempty"`
+	// Shrinks is true while a move waits until it can release a member of the in-sync set.
+	Shrinks bool `json:"shrinks,omitempty"`
+	// Fence is set between the two steps of an election. The value is replaced, and never modified.
+	Fence *Fence `json:"fence,omitempty"`
 }
 
 // Replica is one broker of a group.
@@ -139,7 +153,7 @@ type Replica struct {
 	// LogEnd is the offset at which the broker's log ended when it registered.
 	LogEnd int64 `json:"logEnd"`
 	// Lease is true if the broker, as master, needs a lease: a permission from the controllers to acknowledge messages
-	// for a limited time. Brokers that run with allAckInSyncStateSet=false need a lease.
+	// for a limited time. Brokers that run with allAckInSyncStateSet=false need a lease, unless Group.Quorum is set.
 	Lease bool `json:"lease"`
 	// Since (an epoch number) limits when the broker may be the master: only in epochs higher than this value. It is
 	// set to the group's present epoch when the broker is new, or is outside the in-sync set and may have lost
@@ -327,7 +341,7 @@ func (s *State) check() error {
 		case g == nil || g.Name == "" || (i > 0 && g.Name <= s.Groups[i-1].Name):
 			return errors.New("the broker groups are not sorted, or a name is missing")
 		case min(g.Epoch, g.SetEpoch, g.MaxEpoch) < 0 || max(g.Epoch, g.SetEpoch, g.MaxEpoch) > math.MaxInt32/4*3 ||
-			g.NextID <= 0 || g.NextID > math.MaxInt64/2:
+			g.NextID <= 0 || g.NextID > math.MaxInt64/2 || min(g.Quorum, g.Size) < 0:
 			return fmt.Errorf("the numbers of group %.100q are invalid", g.Name)
 		}
 		for _, r := range g.Replicas {
@@ -488,6 +502,9 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 	}
 	if g.Master == r.ID {
 		// The master has restarted. Its new process is not the master until it is elected again.
+		if g.laggards() > 0 {
+			g.fence(Fence{Reason: masterRestarted})
+		}
 		g.Master = 0
 	}
 	return g, r, nil
@@ -566,6 +583,8 @@ type Alter struct {
 	Epoch int32
 	// InSync is the new in-sync set.
 	InSync []int64
+	// Quorum is the new value of Group.Quorum.
+	Quorum int `json:",omitempty"`
 	// SetEpoch is the version of the in-sync set that the master wants to replace.
 	SetEpoch int32
 	// Registrations holds, by broker id, the registration number (Replica.Registration) of each broker that joins the
@@ -603,6 +622,9 @@ func (s *State) alter(e *Alter) (*Group, error) {
 	case !slices.Contains(e.InSync, e.Master):
 		return g, protocol.Errorf(protocol.ControllerAlterSyncStateSetFailed,
 			"the requested in-sync set does not contain the master, broker %d", e.Master)
+	case e.Quorum != 0 && (e.Quorum < 2 || e.Quorum > maxReplicas || !s.Allows(dataformat.V11)):
+		return g, protocol.Errorf(protocol.ControllerAlterSyncStateSetFailed,
+			"the quorum %d is invalid, or the upgrade of the cluster is not finished", e.Quorum)
 	}
 	for _, id := range e.InSync {
 		r := g.Replica(id)
@@ -617,6 +639,7 @@ func (s *State) alter(e *Alter) (*Group, error) {
 		}
 	}
 	g.setInSync(e.InSync)
+	g.Quorum = e.Quorum
 	g.clearSuspects()
 	return g, nil
 }
@@ -651,6 +674,11 @@ type Elect struct {
 	//   - It has not reported that it may have lost messages (Replica.Suspect is "").
 	//   - It was in the old in-sync set. This does not apply to the group's first election.
 	Lossy bool
+	// Fence turns the event into the first of two steps, in a group that acknowledges by majority. The group then only
+	// loses its master, and the fields Master and InSync have no effect.
+	Fence *Fence `json:",omitempty"`
+	// Proven marks the second step: the choice is based on the logs that the members have reported after the first.
+	Proven bool `json:",omitempty"`
 }
 
 // elect makes a broker the master of its group, and begins a new epoch.
@@ -663,9 +691,18 @@ func (s *State) elect(e *Elect) (*Group, error) {
 		return g, protocol.Errorf(protocol.ControllerElectMasterFailed,
 			"another election came first: the newest epoch is %d, not %d", g.Epoch, e.Epoch)
 	}
+	if err := g.checkStep(e); err != nil {
+		return g, err
+	}
+	if e.Fence != nil {
+		g.fence(*e.Fence)
+		return g, nil
+	}
+	keepsSet := e.Proven && slices.Equal(e.InSync, g.InSync)
 	for _, id := range append([]int64{e.Master}, e.InSync...) {
 		r := g.Replica(id)
-		hasAllMessages := r != nil && r.Suspect == "" && (g.Epoch <= 0 || g.IsInSync(id))
+		stays := keepsSet && id != e.Master // It remains suspect, and the new master removes it.
+		hasAllMessages := r != nil && (r.Suspect == "" || stays) && (g.Epoch <= 0 || g.IsInSync(id))
 		if r == nil || r.Registration == 0 || (!hasAllMessages && !e.Lossy) {
 			return g, protocol.Errorf(protocol.ControllerElectMasterFailed,
 				"broker %d of group %s may lack acknowledged messages", id, g.Name)
@@ -673,11 +710,13 @@ func (s *State) elect(e *Elect) (*Group, error) {
 	}
 	g.Epoch = max(g.Epoch, g.MaxEpoch) + 1
 	g.Master = e.Master
+	g.Fence = nil
 	g.setInSync(append([]int64{e.Master}, e.InSync...))
 	g.clearSuspects()
 	if e.Lossy {
 		g.Replica(e.Master).Suspect = ""
 		g.TwoCopies = false // The other replicas may be lost for good.
+		g.Quorum = 0
 	}
 	return g, nil
 }
@@ -709,6 +748,10 @@ func (s *State) remove(e *Remove) (*Group, error) {
 	case len(rest) == 0 && len(g.InSync) > 0:
 		return g, protocol.Errorf(protocol.ControllerInvalidCleanBrokerMetadata,
 			"the brokers to remove are the only ones with all messages of group %s", g.Name)
+	case len(rest) < len(g.InSync) && g.laggards() > 0:
+		return g, protocol.Errorf(protocol.ControllerInvalidCleanBrokerMetadata,
+			"the other brokers of group %s may lack acknowledged messages of the brokers to remove: stop these, and "+
+				"try again when 'goddard cluster describe' shows a master, and no longer shows them as in sync", g.Name)
 	}
 	if len(rest) < len(g.InSync) {
 		g.setInSync(rest)

@@ -78,12 +78,9 @@ func (l *Liveness) Keep(now time.Time, g *Group, e *Alter, trustTimeouts bool) (
 		return nil
 	}
 	// Normally a master waits for every follower in the in-sync set, so a follower that stays in the set guarantees a
-	// second copy of each message. A master with allAckInSyncStateSet=false need not wait for them all. Keeping its
-	// followers would not guarantee that copy, so let it remove them.
-	//
-	// master.Lease identifies such a master, because only with that setting does a master need a lease: a permission to
-	// acknowledge messages for a limited time.
-	if master.Lease {
+	// second copy of each message. So does a quorum. But a master that acknowledges with a lease need not wait for any
+	// follower. Keeping its followers would not guarantee that copy, so let it remove them.
+	if g.masterUsesLease() {
 		return nil
 	}
 	for _, r := range g.Replicas {
@@ -99,6 +96,9 @@ func (l *Liveness) Keep(now time.Time, g *Group, e *Alter, trustTimeouts bool) (
 	l.noteLoneRequest(now, g)
 	if trustTimeouts && l.stalledFor(now, g) >= unreachableAfter {
 		return nil
+	}
+	if g.laggards() > 0 { // The running followers may lack messages that only the failed ones have copied.
+		return slices.DeleteFunc(slices.Clone(g.InSync), func(id int64) bool { return id == g.Master })
 	}
 	return mustStay
 }
@@ -168,8 +168,9 @@ func (l *Liveness) stranded(now time.Time, g *Group) bool {
 func (reg *registry) proposeSet(e *Alter, arrived time.Time, done func(Result)) {
 	now := time.Now()
 	var mustStay, before []int64
+	var quorum int
 	if g := reg.view.state.Group(e.Group); g != nil {
-		before = slices.Clone(g.InSync)
+		before, quorum = slices.Clone(g.InSync), g.Quorum
 		reg.view.mu.Lock()
 		mustStay = reg.view.live.Keep(now, g, e, !reg.view.live.MissesMajority(now, reg.view.state))
 		reg.view.mu.Unlock()
@@ -194,7 +195,10 @@ func (reg *registry) proposeSet(e *Alter, arrived time.Time, done func(Result)) 
 	//
 	// Accepting the changed request increases the version of the set (SetEpoch). The request in step 2 then has an old
 	// version, and fails.
-	e.InSync = append(e.InSync, mustStay...)
+	if len(mustStay) > 0 {
+		e.InSync = append(e.InSync, mustStay...)
+		e.Quorum = quorum // The master has promised the requested quorum only for the requested members.
+	}
 	reg.proposer.propose(Event{Alter: e}, func(r Result) {
 		if r.Err == nil {
 			logSet(reg.log, r.Group, before)

@@ -292,13 +292,10 @@ func (l *Liveness) compareCandidates(now time.Time, g *Group, a, b *Replica) int
 		cmp.Compare(l.probationRank(now, a), l.probationRank(now, b)),
 		cmp.Compare(x.Priority, y.Priority),
 	)
-	// Normally every in-sync replica has all acknowledged messages, so the end of the log counts last. But if any
-	// broker of the group has allAckInSyncStateSet=false, a shorter log may lack acknowledged messages. Then choose by
-	// the end of the log first.
-	//
-	// r.Lease identifies such a broker, because only with that setting does a master need a lease: a permission to
-	// acknowledge messages for a limited time.
-	if slices.ContainsFunc(g.Replicas, func(r *Replica) bool { return r.Lease }) {
+	// Normally every in-sync replica has all acknowledged messages, so the end of the log counts last. So does each
+	// candidate of an election by majority. But if a master acknowledges with a lease, a shorter log may lack
+	// acknowledged messages. Then choose by the end of the log first.
+	if g.usesLeases() {
 		return cmp.Or(byLog, byFitness)
 	}
 	return cmp.Or(byFitness, byLog)

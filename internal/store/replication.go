@@ -23,6 +23,12 @@ func (s *Store) SetRelease(policy Release) { s.log.SetRelease(policy) }
 // waiters on the calling goroutine.
 func (s *Store) Confirm(offset int64) { s.log.Confirm(offset) }
 
+// LogSynced returns the physical offset below which the log is on disk.
+func (s *Store) LogSynced() int64 {
+	end, _ := s.log.Flushed()
+	return end
+}
+
 // ConfirmWith is like Confirm, for a confirmed offset that can also decrease. The store calls current to get the offset
 // immediately before it releases messages. current must not use the store. The caller calls ConfirmWith again whenever
 // the offset has increased.

@@ -10,13 +10,15 @@
 // Everything else is simulated. A log is a list in memory. The network delays, repeats and loses requests. Processes
 // and machines fail at any moment.
 //
+// Groups that acknowledge by majority (allAckInSyncStateSet=false) have their own histories, in majority_test.go.
+//
 // The subpackage cluster is a second simulation. It runs whole servers, so it tries far fewer histories in the same
 // time.
 //
 // These commands run this package's simulation. The same seed always produces the same history.
 //
-//	go test ./test/simulation                                   3,000 histories
-//	go test ./test/simulation -tags testall                     12,000 histories
+//	go test ./test/simulation                                   3,500 histories
+//	go test ./test/simulation -tags testall                     12,500 histories
 //	make simulation                                             some minutes, with new seeds
 //	go test ./test/simulation -run 'TestHistories$' -seed 17 -v prints one history
 package simulation

@@ -10,6 +10,7 @@ type mistake struct {
 	noticedBy uint64
 	memory    bool // it matters only if brokers confirm what is in memory
 	weak      bool // it matters only if the master does not wait for the whole in-sync set
+	majority  bool // the master acknowledges by majority. Without a name, this is no mistake
 
 	sameEpoch        bool // a restarted master continues in its epoch
 	forgetEpoch      bool // the epoch is not on disk: a restarted broker believes an old notification
@@ -24,6 +25,11 @@ type mistake struct {
 	joinEarly        bool // a follower joins the in-sync set before it has everything
 	leaseOnce        bool // the lease is checked when a message arrives, but not when it is acknowledged
 	minimumOnce      bool // the size of the in-sync set is checked when a message arrives, but not when it is acknowledged
+
+	unstoredQuorum bool // a majority acknowledges before the controller has stored the quorum
+	noFence        bool // a broker reports its log for the election while it still copies
+	longestLog     bool // the election compares the lengths of the logs, not their epochs
+	electDrops     bool // the election removes the failed members, although the others lack records
 
 	deleteUnlisted bool // a server deletes the store of a group that is missing in the state of its controller, however old that is
 	releaseEarly   bool // the controller releases a member of the in-sync set before enough others are in it

@@ -42,6 +42,9 @@ func newMoves(seed uint64, m mistake) *moves {
 		b := &broker{name: i + 1}
 		w.servers, p.Servers = append(w.servers, b), append(p.Servers, controller.PlacedServer{ID: b.server()})
 	}
+	if w.majority {
+		w.least, p.Replicas = 2, 2+min(w.rng.IntN(4), 1)
+	}
 	hosts := w.someServers(p.Replicas)
 	p.Groups = []controller.PlacedGroup{{Name: groupName, Hosts: hosts, Target: hosts}}
 	w.decide(controller.Event{Layout: &controller.Layout{Placement: p}})
@@ -132,7 +135,7 @@ func (w *moves) move() {
 	case n < 14:
 		for _, b := range w.brokers {
 			if b.replica != nil {
-				w.live.Heard(w.time(), groupName, b.id, controller.Heartbeat{Registration: b.registration, Epoch: b.replica.Epoch(), IsMaster: b.acts(), LogEnd: int64(len(b.log))})
+				w.live.Heard(w.time(), groupName, b.id, w.heartbeatOf(b))
 			}
 		}
 		if e, ok := w.live.NextMove(w.time(), w.state, func(server string) bool { return server != w.servers[i].server() }); ok {
@@ -158,6 +161,7 @@ func (w *moves) calmRound() {
 	w.live.Place(w.state.Placement)
 	w.round()
 	if g, h := w.group(), w.live.Spread(w.time(), w.state.Groups); h != nil && w.live.EndLease(w.time(), g) {
+		w.prepareHandover()
 		w.apply(&controller.Elect{Group: groupName, Epoch: h.Epoch, Master: h.To, InSync: g.InSync})
 	}
 	if e, ok := w.live.NextMove(w.time(), w.state, func(string) bool { return true }); ok {
@@ -217,6 +221,7 @@ func runMoves(seed uint64, m mistake, trace *strings.Builder) (broken string) {
 		default:
 			w.step()
 		}
+		w.checkQuorum()
 		if w.lossy {
 			return ""
 		}

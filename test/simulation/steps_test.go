@@ -37,6 +37,9 @@ func (w *world) step() {
 		w.deliverBeat()
 	}
 	b := w.brokers[w.rng.IntN(len(w.brokers))]
+	if w.majority {
+		w.stepMajority(b)
+	}
 	n := w.rng.IntN(1000)
 	is := func(rate int) bool { n -= rate; return n < 0 }
 	switch r := &w.rates; {
@@ -125,7 +128,7 @@ func (w *world) start(b *broker) {
 func (w *world) register(b *broker) {
 	w.requests = append(w.requests, request{from: b, run: b.run, event: controller.Event{Register: &controller.Register{
 		Cluster: "c", Group: groupName, ID: b.id, Addr: "b" + strconv.Itoa(b.name) + ":1", Instance: b.instance, Previous: append(slices.Clone(b.instances), b.known),
-		Suspect: b.suspect, Epoch: b.epoch, LogEnd: int64(len(b.log)), Lease: w.weak, Server: b.server(),
+		Suspect: b.suspect, Epoch: b.epoch, LogEnd: int64(len(b.log)), Lease: w.weak || w.majority, Server: b.server(),
 	}}})
 }
 
@@ -145,6 +148,11 @@ func (w *world) deliverRequest() {
 	}
 	e := *r.event.Alter
 	g := w.group()
+	if w.majority {
+		if stay := w.live.Keep(w.time(), g, &e, true); len(stay) > 0 {
+			e.InSync, e.Quorum = append(slices.Clone(e.InSync), stay...), g.Quorum
+		}
+	}
 	if w.mistake.oldRegistration {
 		e.Registrations = map[int64]int64{}
 		for _, id := range e.InSync {
@@ -184,6 +192,11 @@ func (w *world) registerAt(r request) {
 		g.Master = master
 	}
 	w.decided()
+	if e := r.event.Register; w.majority && result.Err == nil && b.run == r.run && b.replica == nil {
+		w.live.Heard(w.time(), groupName, result.Replica.ID, controller.Heartbeat{
+			Registration: result.Replica.Registration, Epoch: e.Epoch, LogEnd: e.LogEnd, LogEpoch: b.epochs.Last(e.LogEnd), Registering: true,
+		})
+	}
 	if !b.running || b.run != r.run || b.replica != nil || w.rng.IntN(4) == 0 {
 		return
 	}
@@ -206,6 +219,9 @@ func (w *world) registerAt(r request) {
 		known--
 	}
 	b.replica = replication.NewReplica(b.id, known)
+	if w.majority {
+		w.configure(b)
+	}
 	w.log("broker %d is admitted with id %d", b.name, b.id)
 	if !w.mistake.forgetEpoch {
 		w.learn(b, w.decisions[len(w.decisions)-1])
@@ -277,7 +293,9 @@ func (w *world) begin(b *broker) {
 		b.epochs = append(b.epochs.Before(start), replication.Epoch{Number: d.Epoch, Start: start})
 	}
 	w.checkMaster(b)
-	w.produce(b) // the epoch record
+	if !w.majority || w.rng.IntN(2) == 0 { // A new master need not write anything.
+		w.produce(b)
+	}
 }
 
 // produce appends a record at the master.
@@ -302,7 +320,7 @@ func (w *world) acknowledge(b *broker) {
 	if w.memory {
 		end = len(b.log)
 	}
-	end = int(min(int64(end), w.confirmed(b)))
+	end = int(min(int64(end), max(w.confirmed(b), w.agreed(b, int64(end)))))
 	if g := w.group(); w.mistake.name == "" && b.replica.Epoch() == g.Epoch && g.Master == b.id {
 		needed := append(b.replica.Needed(), b.id)
 		for _, id := range g.InSync {
@@ -432,7 +450,7 @@ func (w *world) tick(b *broker) {
 	b.asked = r
 	if len(w.requests) < 20 {
 		w.requests = append(w.requests, request{from: b, run: b.run, set: r, event: controller.Event{Alter: &controller.Alter{
-			Group: groupName, Master: b.id, Epoch: r.Epoch, InSync: r.InSync, SetEpoch: r.SetEpoch, Registrations: r.Registrations,
+			Group: groupName, Master: b.id, Epoch: r.Epoch, InSync: r.InSync, Quorum: r.Quorum, SetEpoch: r.SetEpoch, Registrations: r.Registrations,
 		}}})
 	}
 }
@@ -567,7 +585,11 @@ func (w *world) electAny() {
 		w.apply(e)
 		return
 	}
-	if g == nil || !w.live.EndLease(w.time(), g) {
+	if g != nil && isPartial(g) {
+		w.electByMajority(g)
+		return
+	}
+	if g == nil || (!w.majority && !w.live.EndLease(w.time(), g)) {
 		return
 	}
 	e := &controller.Elect{Group: groupName, Epoch: g.Epoch}
@@ -601,6 +623,9 @@ func (w *world) electAny() {
 }
 
 func (w *world) apply(e *controller.Elect) {
+	if w.mistake.electDrops && e.Proven {
+		e.InSync = slices.DeleteFunc(e.InSync, func(id int64) bool { return !w.live.Alive(w.time(), w.group(), w.group().Replica(id)) })
+	}
 	if r := w.state.Apply(controller.Event{Elect: e}); r.Err == nil {
 		w.lossy = w.lossy || e.Lossy && !w.mistake.unclean && !w.mistake.oldChoice
 		w.decided()

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/replica/replication"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/controller"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -42,6 +43,9 @@ type world struct {
 	beats     []beat                 // heartbeats on their way to the controller
 	leases    []beat                 // their responses, on their way to the master
 	brokers   []*broker
+
+	majority bool        // masters may acknowledge by majority, see majority_test.go
+	pulses   []heartbeat // on their way to the controller
 
 	least     int               // minInSyncReplicas
 	holders   map[int32][]int64 // ids of the brokers that have had a record, by its id
@@ -139,6 +143,12 @@ func newWorld(seed uint64, m mistake) *world {
 	}
 	w.least, w.holders = 1+w.rng.IntN(n), map[int32][]int64{}
 	w.accepted = map[int32]bool{}
+	if m.majority {
+		w.majority, w.weak = true, false
+		w.state.Apply(controller.Event{Upgrade: &controller.FinishUpgrade{Format: dataformat.V11}})
+		n = []int{2, 3, 3, 3, 3, 4, 5, 5}[w.rng.IntN(8)]
+		w.least = n/2 + 1
+	}
 	for i := range n {
 		w.brokers = append(w.brokers, &broker{name: i + 1})
 	}
@@ -168,9 +178,10 @@ func (w *world) time() time.Time { return time.Unix(1000, 0).Add(w.now) }
 func (w *world) decided() {
 	g := w.group()
 	d := replication.Decision{Epoch: g.Epoch, Master: g.Master, SetEpoch: g.SetEpoch, InSync: slices.Clone(g.InSync)}
+	d.Quorum, d.Size, d.Shrinks = g.Quorum, g.Size, g.Shrinks
 	if n := len(w.decisions); n == 0 || d.NewerThan(&w.decisions[n-1]) || d.Master != w.decisions[n-1].Master {
 		w.decisions = append(w.decisions, d)
-		w.log("controller: epoch %d, master %d, in-sync set %v (%d)", d.Epoch, d.Master, d.InSync, d.SetEpoch)
+		w.log("controller: epoch %d, master %d, in-sync set %v (%d), quorum %d", d.Epoch, d.Master, d.InSync, d.SetEpoch, d.Quorum)
 	}
 }
 

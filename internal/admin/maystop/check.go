@@ -94,14 +94,17 @@ func readReport(ctx context.Context, conn *admin.Conn, server string) (*protocol
 	return admin.Fetch[protocol.ClusterState](ctx, conn, server, req, "the state of the cluster")
 }
 
-// readSettings reads minInSyncReplicas for each group of a server, from a broker that could be the master afterwards.
+// readSettings reads how many in-sync replicas each group of a server needs, from a broker that could be the master
+// afterwards.
 func (s *survey) readSettings(ctx context.Context, conn *admin.Conn, server string) error {
 	var successors []admin.Broker
+	byMajority := map[string]bool{}
 	for _, g := range s.Groups {
 		i := slices.IndexFunc(g.Brokers, func(b protocol.BrokerState) bool {
 			return b.Server != server && s.brokerAbsence(b) == ""
 		})
 		if i >= 0 && hasInSyncReplica(g, server) {
+			byMajority[g.Name] = g.Quorum > 0
 			successors = append(successors, admin.Broker{Name: g.Name, Addr: conn.RouteAddr(g.Brokers[i].Addr)})
 		}
 	}
@@ -110,14 +113,26 @@ func (s *survey) readSettings(ctx context.Context, conn *admin.Conn, server stri
 		if err != nil {
 			return 0, err
 		}
-		value, err := strconv.Atoi(settings["minInSyncReplicas"])
-		if err != nil {
-			return 0, fmt.Errorf("the broker reports no valid value: %w", err)
-		}
-		return value, nil
+		return neededInSync(settings, byMajority[b.Name])
 	})
 	for i, b := range successors {
 		s.minInSync[b.Name] = values[i]
 	}
 	return err
+}
+
+// neededInSync returns the number of in-sync replicas below which a master with these settings refuses sends.
+func neededInSync(settings map[string]string, byMajority bool) (needed int, err error) {
+	keys := []string{"minInSyncReplicas"}
+	if byMajority && settings["allAckInSyncStateSet"] == "false" {
+		keys = append(keys, "inSyncReplicas")
+	}
+	for _, key := range keys {
+		value, err := strconv.Atoi(settings[key])
+		if err != nil {
+			return 0, fmt.Errorf("the broker reports no valid value of %s: %w", key, err)
+		}
+		needed = max(needed, value)
+	}
+	return needed, nil
 }

@@ -38,7 +38,7 @@ type survey struct {
 
 	// reports holds the state that each responding server has reported. The key is the address of the server.
 	reports map[string]*protocol.ClusterState
-	// minInSync holds the setting minInSyncReplicas. The key is the name of a group. A missing group needs one replica.
+	// minInSync holds the result of neededInSync. The key is the name of a group. A missing group needs one replica.
 	minInSync map[string]int
 }
 

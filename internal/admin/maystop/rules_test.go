@@ -98,3 +98,13 @@ func TestBlockers(t *testing.T) {
 		}
 	}
 }
+
+func TestMajorityIsNeededInSync(t *testing.T) {
+	t.Parallel()
+	settings := map[string]string{"minInSyncReplicas": "0", "allAckInSyncStateSet": "false", "inSyncReplicas": "2"}
+	for byMajority, want := range map[bool]int{true: 2, false: 0} {
+		if got, err := neededInSync(settings, byMajority); got != want || err != nil {
+			t.Errorf("by majority %t: %d replicas are needed (%v), want %d", byMajority, got, err, want)
+		}
+	}
+}

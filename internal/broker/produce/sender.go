@@ -39,11 +39,12 @@ type Settings struct {
 	// QuickRetries is true if each retry waits in the lowest delay level, unless the consumer has chosen a level.
 	QuickRetries bool
 
-	// FailUnsynced turns the status FLUSH_DISK_TIMEOUT into an error.
-	FailUnsynced bool
-	// FailUncopied turns the statuses FLUSH_SLAVE_TIMEOUT and SLAVE_NOT_AVAILABLE into errors. It must be false if the
-	// broker goes on accepting messages while slaves are missing, because each retry would then store another copy.
-	FailUncopied bool
+	// FailUnconfirmed turns the status FLUSH_DISK_TIMEOUT into an error. With WaitsForAll or Role.ByMajority, it does
+	// the same with FLUSH_SLAVE_TIMEOUT and SLAVE_NOT_AVAILABLE. Other brokers go on accepting messages while slaves are
+	// missing, so each retry would store another copy.
+	FailUnconfirmed bool
+	// WaitsForAll is true if the broker's group has controllers, and a send waits for all in-sync replicas.
+	WaitsForAll bool
 
 	RejectTransactions bool
 	MaxTransactions    int
@@ -68,6 +69,8 @@ type Role interface {
 	Refusal() *protocol.Error
 	// IsMaster reports whether the broker is the master. Refusal can return an error even for a master.
 	IsMaster() bool
+	// ByMajority reports whether a send waits for a majority of the broker's group.
+	ByMajority() bool
 	// Deposed reports whether an append failed with err because the broker lost the master role. The new master may
 	// have the message.
 	Deposed(err error) bool

@@ -13,14 +13,18 @@ import (
 //
 // Java's producer returns these statuses without an exception, and does not retry. An application that ignores the
 // result then takes the message for safe.
-func (c *Settings) unconfirmedRemark(status store.Status) string {
+func (c *Settings) unconfirmedRemark(status store.Status, byMajority bool) string {
 	var cause string
-	switch {
-	case status == store.FlushDiskTimeout && c.FailUnsynced:
+	switch replicated := c.WaitsForAll || byMajority; {
+	case !c.FailUnconfirmed:
+		return ""
+	case status == store.FlushDiskTimeout:
 		cause = "the disk has not synced it within syncFlushTimeout"
-	case status == store.FlushSlaveTimeout && c.FailUncopied:
+	case status == store.FlushSlaveTimeout && replicated:
 		cause = "the other replicas have not confirmed it within slaveTimeout"
-	case status == store.SlaveNotAvailable && c.FailUncopied:
+	case status == store.SlaveNotAvailable && byMajority:
+		cause = "fewer replicas are in sync than inSyncReplicas or minInSyncReplicas requires"
+	case status == store.SlaveNotAvailable && replicated:
 		cause = "fewer replicas are in sync than minInSyncReplicas requires"
 	default:
 		return ""
@@ -38,7 +42,7 @@ func (p *Pending) failUnconfirmed(status store.Status, r *Result) bool {
 	if status == store.OK || p.isSendBack {
 		return false
 	}
-	remark := p.cfg.unconfirmedRemark(status)
+	remark := p.cfg.unconfirmedRemark(status, p.sender.d.Role.ByMajority())
 	if remark == "" {
 		return false
 	}

@@ -85,7 +85,7 @@ func newBanner(s *settings, a node.Addresses, login string, b buildinfo.Build, t
 			} else {
 				add("group", c.Identity.Name+": the controllers "+strings.Join(c.Replication.Controllers, ", ")+" elect its master")
 			}
-			add("acknowledged", groupAcknowledgement(string(c.Store.Flush)))
+			add("acknowledged", groupAcknowledgement(string(c.Store.Flush), c.Replication.AllAck, c.Replication.Replicas))
 		} else if c.Identity.Role == "SLAVE" {
 			add("role", fmt.Sprintf("slave %d of %s: copies the messages of its master", c.Identity.ID, c.Identity.Name))
 		} else {
@@ -128,7 +128,11 @@ func acknowledgement(flush, role string, replicas int32) string {
 }
 
 // groupAcknowledgement is acknowledgement for a group with a controller.
-func groupAcknowledgement(flush string) string {
+func groupAcknowledgement(flush string, allAck bool, replicas int32) string {
+	if !allAck {
+		return fmt.Sprintf("on %d brokers of the group: a failover can lose it unless these are a majority "+
+			"(allAckInSyncStateSet=false, inSyncReplicas=%[1]d, flushDiskType=%s)", max(replicas, 1), flush)
+	}
 	if flush == "ASYNC_FLUSH" {
 		return "in the page cache of each broker in the in-sync set: lost if all of them lose power at once (flushDiskType=ASYNC_FLUSH)"
 	}

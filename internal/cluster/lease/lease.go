@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package lease separates the masters of two epochs in groups that do not wait for all brokers of the in-sync set
+// Package lease separates the masters of two epochs in groups that wait neither for all brokers of the in-sync set nor for a majority
 // (allAckInSyncStateSet=false). A master acknowledges such messages only while it has a lease, and the controllers elect another one
 // only when it has ended:
 //

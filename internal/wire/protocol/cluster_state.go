@@ -58,6 +58,8 @@ type GroupState struct {
 	Epoch   int32         `json:"epoch"`   // 0: it has had no master yet
 	Brokers []BrokerState `json:"brokers"` // without those that a broker of the same server has replaced after the loss of a disk
 
+	// Quorum is the number of in-sync replicas that a send waits for. It is 0 unless the master acknowledges by majority.
+	Quorum int `json:"quorum,omitempty"`
 	// Succession is set if no in-sync follower could replace the master without a loss.
 	Succession *Succession `json:"succession,omitempty"`
 }
@@ -68,7 +70,7 @@ type BrokerState struct {
 	Addr   string `json:"addr"`
 	Server string `json:"server"` // ServerState.Addr; "": its process has no controller
 	Master bool   `json:"master"` // it was elected last
-	InSync bool   `json:"inSync"` // it has all acknowledged messages
+	InSync bool   `json:"inSync"` // it has all acknowledged messages; with GroupState.Quorum, it may lack the newest
 	Runs   bool   `json:"runs"`   // this controller receives its heartbeats
 	Move   string `json:"move"`   // "", MoveCopying or MoveLeaving
 }

@@ -19,6 +19,15 @@ type SyncStateSet struct {
 	// TwoCopies is true if the group is large enough to keep two replicas in sync while any one server is stopped. The
 	// controllers send it, and increase Epoch when it changes. Goddard.
 	TwoCopies bool `json:"twoCopies,omitempty"`
+	// Quorum is the number of members that have each acknowledged message, at least. It is 0 unless the master
+	// acknowledges by majority. The master requests it together with the members. Goddard.
+	Quorum int `json:"quorum,omitempty"`
+	// Size is the number of replicas of which a quorum must be a majority. It is 0 while the group cannot acknowledge by
+	// majority. The controllers send it, and increase Epoch when it changes. Goddard.
+	Size int `json:"size,omitempty"`
+	// Shrinks is true if a member is about to be released, so that the others need all acknowledged messages. The
+	// controllers send it, and increase Epoch when it changes. Goddard.
+	Shrinks bool `json:"shrinks,omitempty"`
 }
 
 // MasterInfo is a part of the responses to 904, 1002, 1003 and 1004, and the header of NOTIFY_BROKER_ROLE_CHANGED (1008), a
@@ -103,6 +112,8 @@ type RegisterReplicaRequest struct {
 	Suspect Suspicion `header:"suspect,omitempty"`   // why the broker may have lost data that it reported to a master
 	Epoch   int32     `header:"epoch,omitempty"`     // newest epoch on its disk
 	LogEnd  int64     `header:"maxOffset,omitempty"` // end of its commit log; 0: it has no messages
+	// LogEpoch is the epoch of the last record in its commit log.
+	LogEpoch int32 `header:"logEpoch,omitempty"`
 	// Server is the id of the server, which can have brokers of several groups: that of its controller (see ControllerMetadata.Peers), or a random
 	// text if it has none.
 	Server string `header:"server,omitempty"`

@@ -90,6 +90,11 @@ type BrokerHeartbeatRequest struct {
 	SinceResponse int64 `header:"sinceResponse,omitempty"`
 	Full          bool  `header:"full,omitempty"`  // the broker cannot accept messages, mostly because its disk is full
 	Stops         bool  `header:"stops,omitempty"` // the broker is being stopped, so the end of its process is no failure
+	// FencedEpoch is set while the group has no master. It is the epoch in which the broker has stopped copying and
+	// acknowledging for good. MaxOffset and LogEpoch were read after that.
+	FencedEpoch int32 `header:"fencedEpoch,omitempty"`
+	// LogEpoch is the epoch of the last record in the broker's log. It is sent together with FencedEpoch.
+	LogEpoch int32 `header:"logEpoch,omitempty"`
 	Formats
 	HealthReport
 	Holdings

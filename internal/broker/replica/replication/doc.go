@@ -42,8 +42,8 @@
 //
 // # Groups with a controller
 //
-// The master acknowledges a message only when every broker that could be elected has it. The setting
-// allAckInSyncStateSet=false relaxes this rule. Start reading at the type Replica, which decides:
+// The master acknowledges a message only when every broker that could be elected has it. With
+// allAckInSyncStateSet=false, a majority can suffice (majority.go). Start reading at the type Replica, which decides:
 //   - which followers a message must wait for (Replica.Needed),
 //   - when a follower joins the in-sync set (Replica.Tick),
 //   - when a master refuses sends, because it seems to be cut off from the cluster (Replica.Isolated).

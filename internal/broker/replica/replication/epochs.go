@@ -41,6 +41,14 @@ func (e Epochs) Before(end int64) Epochs {
 	return e[:n:n]
 }
 
+// Last returns the number of the epoch that has the last record of a log, or 0 if there is none.
+func (e Epochs) Last(logEnd int64) int32 {
+	if before := e.Before(logEnd); len(before) > 0 {
+		return before[len(before)-1].Number
+	}
+	return 0
+}
+
 // At returns the epoch that contains an offset, and where it ends. logEnd is the end of the log.
 func (e Epochs) At(offset, logEnd int64) (epoch Epoch, end int64) {
 	n := len(e.Before(offset + 1))

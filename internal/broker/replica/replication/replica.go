@@ -24,6 +24,14 @@ type Decision struct {
 	// TwoCopies is true if the group is large enough to require a second in-sync replica. It changes only together with
 	// SetEpoch.
 	TwoCopies bool
+	// Quorum is the number of members that must have a message before it is acknowledged. It is 0 unless a master
+	// acknowledges by majority.
+	Quorum int
+	// Size is the number of replicas of which a quorum must be a majority. It is 0 while the group cannot acknowledge
+	// by majority, for example during an upgrade.
+	Size int
+	// Shrinks is true if the controller waits until it can release a member. All members then need all messages.
+	Shrinks bool
 }
 
 // NewerThan reports whether d was made after o.
@@ -52,8 +60,9 @@ func (r Role) String() string { return [...]string{"waiting", "follower", "maste
 // that the master has requested from the controller, and the replicas that are about to join. So Needed always includes
 // the set from which the controller elects the next master, even if the master has not learned of the last change yet.
 //
-// With allAckInSyncStateSet=false, a master that has a lease (Leased) also acknowledges messages that fewer brokers
-// have (CopiedTo). The next master may lack these messages.
+// With allAckInSyncStateSet=false, a master also acknowledges messages that fewer brokers have. If these are a majority
+// of the group, the next master has the messages, too: see majority.go. Otherwise the master needs a lease (Leased and
+// CopiedTo), and the next master may lack the messages.
 //
 // To change the role, the caller takes these steps:
 //
@@ -72,6 +81,10 @@ type Replica struct {
 	// avoided lists the slow followers that should stay out of the in-sync set. See Avoid.
 	avoided   []int64
 	minCopies int
+	// copies is the last argument of Require.
+	copies int
+	// changing is true from a call of Learn that asks for a change until Begin.
+	changing bool
 
 	// The remaining fields are used only while the replica is the master.
 
@@ -93,6 +106,12 @@ type Replica struct {
 	resting bool
 	// asked is the time at which requested was created.
 	asked time.Duration
+	// wanted is the in-sync set that the master has requested, or will request as soon as that is safe.
+	wanted []int64
+	// promised is the offset below which messages may have been acknowledged although a member lacks them.
+	promised int64
+	// handsOver is the last argument of HandOver.
+	handsOver bool
 }
 
 // copyState is what the master knows about one follower's copy of the log.
@@ -129,6 +148,8 @@ type Request struct {
 	// SetEpoch is the version of the in-sync set that is to be replaced.
 	SetEpoch int32
 	InSync   []int64
+	// Quorum is the value for Decision.Quorum.
+	Quorum int
 	// Registrations maps the id of each member to its registration number, if the master knows the number. The
 	// controller must refuse the request if a number is outdated, because that member has restarted and may have lost
 	// its log.
@@ -186,6 +207,7 @@ func (r *Replica) Learn(d Decision) (change bool) {
 		return false
 	}
 	r.role = RoleWaiting
+	r.changing = true
 	return true
 }
 
@@ -214,6 +236,7 @@ func (r *Replica) Begin(now time.Duration, logEnd int64) {
 	r.requested = nil
 	r.lease = lease.Lease{}
 	r.resigned = false
+	r.changing, r.handsOver = false, false
 	if r.role == RoleWaiting {
 		return
 	}
@@ -221,6 +244,7 @@ func (r *Replica) Begin(now time.Duration, logEnd int64) {
 	if r.role == RoleMaster {
 		r.followers = map[int64]*copyState{}
 		r.joinLength = logEnd
+		r.wanted, r.promised = r.decision.InSync, logEnd
 		r.ticked = now
 		r.grown, r.resting = now, false
 		for _, id := range r.decision.InSync {
@@ -327,6 +351,9 @@ func (r *Replica) Tick(now time.Duration, logEnd int64) {
 	if logEnd != r.logEnd {
 		r.logEnd, r.grown = logEnd, now
 	}
+	if r.copies > 0 && r.mayUseLease() {
+		r.promised = logEnd
+	}
 	if now-r.ticked > maxPause {
 		// This process was paused, so the timeouts begin again. An isolated master stays isolated, though: only a
 		// response of the controller ends that.
@@ -429,20 +456,24 @@ func (r *Replica) Confirmed() int64 {
 // CopiedTo returns the offset below which n members of the in-sync set have the log, counting the master. It returns
 // math.MaxInt64 if n is 1, and 0 if the set has fewer than n members.
 func (r *Replica) CopiedTo(n int) int64 {
-	switch {
-	case r.role != RoleMaster || r.Few(n):
+	if r.role != RoleMaster || r.Few(n) {
 		return 0
-	case n <= 1:
+	}
+	return r.copiedBy(r.decision.InSync, n)
+}
+
+// copiedBy returns the offset below which n of the members have the log, counting the master.
+func (r *Replica) copiedBy(members []int64, n int) int64 {
+	if n <= 1 {
 		return math.MaxInt64
 	}
-	var reported []int64
-	for _, id := range r.decision.InSync {
+	reported := make([]int64, 0, 8)
+	for _, id := range members {
 		if f := r.followers[id]; f != nil && id != r.id {
 			reported = append(reported, f.reported)
 		}
 	}
-	// Few has counted the members. This second check covers a member that has joined, but has not reported yet.
-	if len(reported) < n-1 {
+	if len(reported) < n-1 { // A member has joined, but has not reported yet.
 		return 0
 	}
 	slices.Sort(reported)
@@ -459,7 +490,9 @@ func (r *Replica) Renew(epoch int32, sent time.Duration) {
 
 // Leased reports whether the master has a valid lease. It may then acknowledge all messages below CopiedTo, even if
 // they are not below Confirmed.
-func (r *Replica) Leased(now time.Duration) bool { return r.role == RoleMaster && r.lease.Valid(now) }
+func (r *Replica) Leased(now time.Duration) bool {
+	return r.role == RoleMaster && r.lease.Valid(now) && r.mayUseLease()
+}
 
 // Resign ends the lease for the rest of the epoch. It must be called before the controllers are asked for another
 // master. Even if their response never arrives, they may then elect another master at any time.
@@ -488,11 +521,22 @@ func (r *Replica) Request(now time.Duration) *Request {
 		}
 	}
 	slices.Sort(members)
-	if slices.Equal(members, slices.Sorted(slices.Values(d.InSync))) {
+	r.wanted = members
+	quorum := r.quorumFor(members)
+	if quorum == d.Quorum && slices.Equal(members, slices.Sorted(slices.Values(d.InSync))) {
 		return nil
 	}
+	if (quorum > 0 || d.Quorum > 0) && r.heldBy(members, quorum) < r.promised {
+		return nil // The controller would take these members for complete. They are still copying.
+	}
 	r.asked = now
-	r.requested = &Request{Epoch: r.epoch, SetEpoch: d.SetEpoch, InSync: members, Registrations: map[int64]int64{}}
+	r.requested = &Request{
+		Epoch:         r.epoch,
+		SetEpoch:      d.SetEpoch,
+		InSync:        members,
+		Quorum:        quorum,
+		Registrations: map[int64]int64{},
+	}
 	for _, id := range members {
 		if f := r.followers[id]; f != nil && f.registration > 0 {
 			r.requested.Registrations[id] = f.registration
@@ -526,7 +570,7 @@ func (r *Replica) Isolated(now time.Duration) bool {
 	// heartbeats, even one that is itself cut off. So rely on the request to change the in-sync set, which only the
 	// controllers' leader can answer.
 	unanswered := r.requested != nil && now-r.asked > controllerTimeout
-	if r.role != RoleMaster || r.lease.Valid(now) || !unanswered {
+	if r.role != RoleMaster || r.Leased(now) || !unanswered {
 		return false
 	}
 	return r.LacksFollower(now)
@@ -534,6 +578,9 @@ func (r *Replica) Isolated(now time.Duration) bool {
 
 // LacksFollower reports whether a follower that the master needs has stopped responding.
 func (r *Replica) LacksFollower(now time.Duration) bool {
+	if r.reachesQuorum(now) {
+		return false
+	}
 	return slices.ContainsFunc(r.Needed(), func(id int64) bool {
 		f := r.followers[id]
 		return f == nil || f.failed(now)

@@ -102,11 +102,24 @@ func decodeDecision(resp *remoting.Command) (d replication.Decision, masterAddr 
 	if set, err = setOf(resp); err != nil {
 		return d, "", set, err
 	}
-	d = replication.Decision{Epoch: info.MasterEpoch, SetEpoch: info.SyncStateSetEpoch, InSync: set.Members, TwoCopies: set.TwoCopies}
+	return decisionWith(&info, &set), info.MasterAddr, set, nil
+}
+
+// decisionWith returns the decision that consists of a master and an in-sync set.
+func decisionWith(info *protocol.MasterInfo, set *protocol.SyncStateSet) replication.Decision {
+	d := replication.Decision{
+		Epoch:     info.MasterEpoch,
+		SetEpoch:  info.SyncStateSetEpoch,
+		InSync:    set.Members,
+		TwoCopies: set.TwoCopies,
+		Quorum:    set.Quorum,
+		Size:      set.Size,
+		Shrinks:   set.Shrinks,
+	}
 	if info.MasterID != nil {
 		d.Master = *info.MasterID
 	}
-	return d, info.MasterAddr, set, nil
+	return d
 }
 
 // setOf returns the in-sync set in a response or notification of a controller.
@@ -132,7 +145,7 @@ func (f *failover) register(ctx context.Context) error {
 			Formats:     f.formats(),
 			ClusterName: self.Cluster, BrokerName: self.Name, BrokerID: id.ID, BrokerAddr: f.addr(), InvokeTime: time.Now().UnixMilli(),
 			Instance: f.instance, PreviousInstances: f.previous, Suspect: f.suspect,
-			Epoch: id.Epoch, LogEnd: end,
+			Epoch: id.Epoch, LogEnd: end, LogEpoch: f.epochs.All().Last(end),
 			Server: f.d.Server, Groups: int32(f.d.Groups), Lease: f.partialAcks,
 		})})
 		if err == nil {
@@ -213,7 +226,7 @@ func (f *failover) requestSet(ctx context.Context, r *replication.Request) {
 		Header: header.Of(&protocol.AlterSyncStateSetRequest{
 			BrokerName: self.Name, MasterID: f.identity.ID, MasterEpoch: r.Epoch, InvokeTime: time.Now().UnixMilli(),
 		}),
-		Body: javajson.Marshal(&protocol.SyncStateSet{Members: r.InSync, Epoch: r.SetEpoch, Registrations: r.Registrations}, javajson.Bare),
+		Body: javajson.Marshal(&protocol.SyncStateSet{Members: r.InSync, Quorum: r.Quorum, Epoch: r.SetEpoch, Registrations: r.Registrations}, javajson.Bare),
 	})
 	if err != nil {
 		return
@@ -232,15 +245,10 @@ func (f *failover) requestSet(ctx context.Context, r *replication.Request) {
 			"no follower keeps up, but they run: messages wait, so that they have a second copy",
 			"members", set.Members)
 	} else {
-		f.log.Info("the in-sync set has changed", "members", set.Members, "requested", r.InSync)
+		f.log.Info("the in-sync set has changed", "members", set.Members, "requested", r.InSync, "quorum", set.Quorum)
 	}
-	f.learn(replication.Decision{
-		Epoch:     r.Epoch,
-		Master:    f.identity.ID,
-		SetEpoch:  set.Epoch,
-		InSync:    set.Members,
-		TwoCopies: set.TwoCopies,
-	}, f.addr())
+	info := protocol.MasterInfo{MasterID: new(f.identity.ID), MasterEpoch: r.Epoch, SyncStateSetEpoch: set.Epoch}
+	f.learn(decisionWith(&info, &set), f.addr())
 	f.mu.Lock()
 	f.replica.Answered()
 	f.mu.Unlock()

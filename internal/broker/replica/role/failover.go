@@ -54,9 +54,11 @@ type failover struct {
 	// asyncFlush is true if this broker confirms messages before they are on disk (ASYNC_FLUSH).
 	asyncFlush bool
 	// partialAcks is true with the setting allAckInSyncStateSet=false. A master may then acknowledge a message before
-	// all in-sync replicas have it, but only while it has a lease (replication.Replica.Leased). A lease is the
-	// controllers' promise to elect no other master for a short time.
+	// all in-sync replicas have it: if a majority has it (replication.Replica.ByMajority), or else while the master has
+	// a lease (replication.Replica.Leased). A lease is the controllers' promise to elect no other master for a short
+	// time.
 	partialAcks bool
+	majority    majority
 
 	// savedLog is a copy of identity.Log, the id of the commit log, that any goroutine may read. All replicas of one
 	// log have the same id, and unrelated logs have different ids.
@@ -88,7 +90,8 @@ type failover struct {
 	// ask receives a value when the broker should send a heartbeat at once, for example to fetch a new decision of the
 	// controllers.
 	ask chan struct{}
-	// lost receives a value when a follower has disconnected.
+	// lost receives a value when a follower has disconnected, or the in-sync set has to change at once for another
+	// reason.
 	lost chan struct{}
 	// handOver receives a value when the controllers want this master to hand over to another broker.
 	handOver chan struct{}
@@ -211,11 +214,6 @@ func (f *failover) open(
 	}
 	if _, err := f.epochs.Repair(); err != nil {
 		f.log.Warn("cannot write the epochs of the log and their backup again", "err", err)
-	}
-	if f.partialAcks {
-		f.log.Warn("allAckInSyncStateSet=false: the last acknowledged messages are lost if inSyncReplicas brokers "+
-			"fail at the same time",
-			"inSyncReplicas", d.Config().Replicas)
 	}
 	st.Replicated = true
 	st.OnlyForDelivery = protocol.OnlyForDelivery
@@ -502,6 +500,7 @@ func (f *failover) begin() ([]background.Task, error) {
 		f.changed = false
 		f.wasMaster = role == replication.RoleMaster
 		f.logEndAtRoleStart = end
+		f.majority.inherited.Store(d.Quorum > 0)
 		f.mu.Unlock()
 		f.log.Info("role in the group", "role", role, "epoch", d.Epoch, "master", masterAddr, "in_sync", d.InSync,
 			"log_end", end)
@@ -514,6 +513,7 @@ func (f *failover) begin() ([]background.Task, error) {
 			return append(f.slaveTasks(), f.watchTables), nil
 		}
 		f.slave.setMaster("", "")
+		background.Notify(f.ask) // An election may wait for the end of this log.
 		return nil, nil
 	}
 }

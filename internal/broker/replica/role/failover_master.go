@@ -24,7 +24,12 @@ import (
 func (f *failover) refusalOfMaster(isolated bool) *protocol.Error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	switch least := f.minInSyncLocked(); {
+	least, setting := f.minInSyncLocked(), "minInSyncReplicas"
+	// A send that is not confirmed gets an error, so each retry would store another copy of its message.
+	if f.replica.ByMajority() && int(f.d.Config().Replicas) >= least {
+		least, setting = int(f.d.Config().Replicas), "inSyncReplicas"
+	}
+	switch {
 	case isolated:
 		return ErrIsolated
 	case f.replica.Few(least):
@@ -34,9 +39,9 @@ func (f *failover) refusalOfMaster(isolated bool) *protocol.Error {
 			remedy = "The disks of replicas are full: free or add space where 'goddard cluster describe' shows that"
 		}
 		return protocol.Errorf(protocol.SystemError,
-			"only %d brokers of the group are in sync, and a message needs %d copies (minInSyncReplicas). %s. "+
-				"To accept fewer copies, run 'goddard config set minInSyncReplicas=%[1]d', with the cluster key if there is one",
-			inSync, least, remedy)
+			"only %d brokers of the group are in sync, and a message needs %d copies (%s). %s. "+
+				"To accept fewer copies, run 'goddard config set %[3]s=%[1]d', with the cluster key if there is one",
+			inSync, least, setting, remedy)
 	}
 	return nil
 }
@@ -93,6 +98,7 @@ func (f *failover) watch(ctx context.Context) error {
 		f.mu.Lock()
 		now := f.now()
 		f.replica.Avoid(avoided, f.leastCopiesLocked())
+		f.requireCopiesLocked()
 		f.replica.Tick(now, end)
 		request := f.replica.Request(now)
 		isolated := f.replica.Isolated(now)
@@ -104,12 +110,13 @@ func (f *failover) watch(ctx context.Context) error {
 		tick.Reset(sleep.UntilBeat(interval))
 		f.update()
 		f.advance(leading, leading, f.refusalOfMaster(isolated))
+		f.warnOfLeases()
 		if isolated {
 			f.d.Isolated()
 			f.store.FailWaiting(ErrIsolated)
 		}
-		// With allAckInSyncStateSet=false, followers may lack acknowledged messages. Even an urgent switch
-		// then has to wait until they have caught up.
+		// With a lease, the next master may lack acknowledged messages. Even an urgent switch then has to wait until the
+		// followers have caught up.
 		urgent := handOver && advice.Urgent
 		switch fault := f.logFault(ahead && (urgent || !advice.Judged)); {
 		case !f.Leads() || time.Since(resignedAt) <= resignPause:
@@ -119,7 +126,7 @@ func (f *failover) watch(ctx context.Context) error {
 				"the disk of this broker does not work, another one has to become the master", "err", fault,
 				events.Health.Attr())
 			asking.Go(func() { f.resign(0, false) })
-		case urgent && !f.partialAcks:
+		case urgent && (!f.partialAcks || f.majority.applies.Load()):
 			resignedAt = time.Now()
 			f.log.Info("a healthier broker becomes the master")
 			asking.Go(func() { f.resign(resignWait, false) })
@@ -155,7 +162,7 @@ func (f *failover) logFault(orHangs bool) error {
 // update releases the messages that all needed followers have, so that they are acknowledged and readable. With
 // allAckInSyncStateSet=false, enough of the followers suffice. update also sets what new messages have to wait for.
 func (f *failover) update() {
-	confirmed := int64(0)
+	confirmed, stored := int64(0), f.storedEnd()
 	f.replicas.setRelease(func() store.Release {
 		f.mu.Lock()
 		defer f.mu.Unlock()
@@ -169,12 +176,13 @@ func (f *failover) update() {
 			return r
 		}
 		cfg := f.d.Config()
+		f.requireCopiesLocked()
 		// The in-sync set may have shrunk since the messages were accepted.
 		few := f.replica.Few(f.leastCopiesLocked())
 		if len(f.replica.Needed()) == 0 {
 			return store.Release{Few: few}
 		}
-		confirmed = f.replica.Confirmed()
+		confirmed = max(f.replica.Confirmed(), f.replica.Agreed(stored))
 		return store.Release{Wait: true, Keep: true, Timeout: cfg.Timeout, Few: few}
 	})
 	if confirmed > 0 {
@@ -193,8 +201,8 @@ func (f *failover) leastCopiesLocked() int {
 	return f.minInSyncLocked()
 }
 
-// copiedTo returns the offset below which messages may be acknowledged now, although some brokers of the in-sync set
-// may lack them.
+// copiedTo returns the offset below which messages may be acknowledged with a lease, although the next master may lack
+// them.
 func (f *failover) copiedTo() int64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -40,7 +40,7 @@ type heartbeatReport struct {
 // report returns the present state of the broker.
 func (f *failover) report() heartbeat.Report {
 	self := f.d.Broker()
-	_, end := f.store.LogRange()
+	end, fenced, last := f.fencedLog()
 	id, epoch, confirmed := f.identity.ID, f.epoch(), f.store.Readable()
 	health := f.healthReport()
 	return &heartbeatReport{f: f, sent: f.now(), state: protocol.BrokerHeartbeatRequest{
@@ -48,6 +48,7 @@ func (f *failover) report() heartbeat.Report {
 		ClusterName: self.Cluster, BrokerName: self.Name, BrokerAddr: self.Addr, BrokerID: &id, Epoch: &epoch, MaxOffset: &end,
 		ConfirmOffset: &confirmed, HealthReport: health, ElectionPriority: &f.d.Config().Priority,
 		Registration: f.registration, Stops: f.stopPlanned.Load(), IsMaster: f.Leads() || f.passingOn.Load(),
+		FencedEpoch: fenced, LogEpoch: last,
 		Holdings: f.holdings(),
 		Full:     health.Unwritable || f.noRoom.Load(),
 	}}

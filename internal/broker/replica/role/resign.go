@@ -102,23 +102,31 @@ func (f *failover) hasFollowerInSync() bool {
 func (f *failover) stay() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.replica.HandOver(false)
 	if !f.leaving && !f.changed {
 		f.advance(resigned, leading, ErrFollower) // watch admits messages again
 	}
 }
 
 // copied reports whether all members of the in-sync set have the whole log, and at least the part below accepted.
+// With a quorum, the controllers must know that, too.
 func (f *failover) copied(accepted int64) bool {
 	end := max(f.store.LogEnd(), accepted)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.store.Readable() >= end && f.replica.Confirmed() >= end
+	all, d := f.store.Readable() >= end && f.replica.Confirmed() >= end, f.replica.Decision()
+	if all && d.Partial() {
+		background.Notify(f.lost) // watch requests a quorum of all members.
+	}
+	return all && !d.Partial()
 }
 
 // awaitCopies waits until the method copied returns true, and reports whether it has. If the missing messages were
 // acknowledged already, a master that stops goes on waiting while its best follower makes progress.
-func (f *failover) awaitCopies(accepted int64, wait time.Duration) bool {
-	acknowledged := f.partialAcks && wait > 0
+func (f *failover) awaitCopies(accepted int64, wait time.Duration, planned bool) bool {
+	// An urgent switch need not wait if the election finds the follower that has the acknowledged messages.
+	urgent := !planned && !f.stopPlanned.Load()
+	acknowledged := f.partialAcks && wait > 0 && !(urgent && f.majority.applies.Load())
 	if acknowledged {
 		wait = weakResignWait
 		f.passingOn.Store(true)
@@ -134,7 +142,7 @@ func (f *failover) awaitCopies(accepted int64, wait time.Duration) bool {
 			progressed = time.Now()
 		}
 		if time.Since(progressed) >= wait || time.Since(began) >= lastCopyWait {
-			if lastChance && best < accepted && f.hasFollowerInSync() {
+			if lastChance && best < accepted && f.hasFollowerInSync() && !f.majority.applies.Load() {
 				f.log.Warn("this master stops, although its followers lack acknowledged messages",
 					"copied_to", best, "log_end", accepted)
 			}
@@ -159,8 +167,11 @@ func (f *failover) resign(wait time.Duration, planned bool) bool {
 		return false
 	}
 	f.close()
+	f.mu.Lock()
+	f.replica.HandOver(true)
+	f.mu.Unlock()
 	accepted := f.store.Accepted()
-	copied := f.awaitCopies(accepted, wait)
+	copied := f.awaitCopies(accepted, wait, planned)
 	if planned && !copied {
 		f.log.Info("this broker remains the master for now: the others do not have all messages")
 		f.stay()
