@@ -16,6 +16,8 @@ SERVERS ?= 50
 TOPICS ?= 5000
 KILLS ?= 300
 DURATION ?= 1h
+# With MAJORITY=1, the clusters of simulation and faults have allAckInSyncStateSet=false.
+MAJORITY ?=
 SEEDS ?= 1000
 PACKAGES ?= ./...
 
@@ -153,8 +155,8 @@ overload: build ## offer three servers of 512 MiB ten times the load that they c
 	E2E_BINARY=$(CURDIR)/bin/goddard $(GO) test -tags testall -count=1 -timeout 0 -run '^TestOverload$$' -v ./test/e2e -overload $(OVERLOADTIME)
 
 simulation: ## simulate whole clusters, the rules of failover, and moves of replicas, each with new seeds for SIMULATIONTIME
-	$(GO) test -tags testall,synctests -count=1 -timeout 0 -cpu 1 -run '^TestSeeds$$' -v ./test/simulation/cluster -duration $(SIMULATIONTIME)
-	$(GO) test -count=1 -timeout 0 -parallel 1 -run '^TestHistories(WithMoves)?$$' -v ./test/simulation -duration $(SIMULATIONTIME)
+	$(GO) test -tags testall,synctests -count=1 -timeout 0 -cpu 1 -run '^TestSeeds$$' -v ./test/simulation/cluster -duration $(SIMULATIONTIME) $(if $(MAJORITY),-with majority)
+	$(GO) test -count=1 -timeout 0 -parallel 1 -run '^TestHistories(ByMajority)$(if $(MAJORITY),,?)(WithMoves)?$$' -v ./test/simulation -duration $(SIMULATIONTIME)
 
 scale: ## simulate SERVERS servers with TOPICS topics that lose a server and a rack, and print sizes and costs
 	$(GO) test -tags testall,synctests -count=1 -timeout 0 -run '^TestScale$$' -v ./test/simulation/cluster -servers $(SERVERS) -topics $(TOPICS)
@@ -166,7 +168,7 @@ crash: build ## kill a server under load KILLS times, then look for lost, repeat
 	E2E_BINARY=$(CURDIR)/bin/goddard GODDARD_LONG=1 E2E_KILLS=$(KILLS) $(GO) test -tags testall -count=1 -timeout 60m -run '^TestKill(UnderMixedLoad|DuringTransactions|WithTimedMessages)$$' -v ./test/e2e
 
 faults: build ## kill, freeze, cut off and restart three servers, and damage their logs, for DURATION while Java clients use them; needs Linux, a JDK and Maven
-	cd test/interop && E2E_BINARY=$(CURDIR)/bin/goddard GODDARD_LONG=1 INTEROP_FAULTS=$(DURATION) $(GO) test -count=1 -timeout 0 -run '^Test(Faults|DuplicatesDuringFaults|BacklogDuringFaults|BrokerFailures|ClientsLeaveIsolatedServer|ConsumersDuringLongFaults|DefaultClientsDuringKills)$$' -v .
+	cd test/interop && E2E_BINARY=$(CURDIR)/bin/goddard GODDARD_LONG=1 INTEROP_FAULTS=$(DURATION) INTEROP_MAJORITY=$(MAJORITY) $(GO) test -count=1 -timeout 0 -run '^Test(Faults|DuplicatesDuringFaults|BacklogDuringFaults|BrokerFailures|ClientsLeaveIsolatedServer|ConsumersDuringLongFaults|DefaultClientsDuringKills)$$' -v .
 
 disk: ## power failures, damaged files and full disks: SEEDS simulated disks in each test
 	GODDARD_SEEDS=$(SEEDS) $(GO) test -tags testall -count=1 -timeout 0 -run 'PowerCuts|Damage|DiskFull|OpenOnFullDisk' -v ./internal/store

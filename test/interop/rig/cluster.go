@@ -6,6 +6,7 @@ package rig
 import (
 	"encoding/json"
 	"fmt"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -84,7 +85,7 @@ func newServers(t *testing.T, n, groups int, set []string) *Cluster {
 	c := &Cluster{ns: strings.Join(names, ";"), controllers: names}
 	for _, name := range names {
 		addr := freeBrokerAddr(t, groups)
-		p := server(bin, t.TempDir(), names, name, addr, set)
+		p := server(bin, t.TempDir(), names, name, addr, withMajority(n, set))
 		p.args = append(p.args, "--groups", fmt.Sprint(groups))
 		c.add(p, addr)
 	}
@@ -122,6 +123,15 @@ func StartGroups(t *testing.T, sets ...[]string) *Cluster {
 		t.Fatal(err)
 	}
 	return c
+}
+
+// withMajority returns the settings for a cluster of n servers. If the environment variable INTEROP_MAJORITY is not
+// empty, the sends in a cluster of three wait only for two replicas.
+func withMajority(n int, set []string) []string {
+	if n != 3 || os.Getenv("INTEROP_MAJORITY") == "" {
+		return set
+	}
+	return append([]string{"allAckInSyncStateSet=false", "inSyncReplicas=2"}, set...)
 }
 
 // server returns the process of one server of a cluster.

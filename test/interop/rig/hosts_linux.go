@@ -100,7 +100,7 @@ func StartHosts(t *testing.T, n int, set ...string) *Hosts {
 		h.ip(t, i, "addr add "+host(i)+"/24 dev e0")
 		data := filepath.Join(dir, fmt.Sprint(i))
 		h.data = append(h.data, data)
-		p := server(bin, data, names, name, host(i)+":10911", set)
+		p := server(bin, data, names, name, host(i)+":10911", withMajority(n, set))
 		p.args = append(h.inside(i), append(p.args, "--auth=off", "--groups", fmt.Sprint(len(Groups)), "--grpc-listen", h.GRPC(i))...)
 		var brokers []string
 		for _, group := range Groups {

@@ -24,6 +24,7 @@ type feature struct {
 	fits  func(shape) bool
 	needs []string // features that are turned on with this one
 	only  []string // if set, all features but these and the needed ones are turned off
+	never []string // features that are turned off with this one
 	// anywhere is set if no list in the field only turns this feature off.
 	anywhere bool
 	// usesFranz is set if the feature has clients of franz-go, which need the build tag synctests.
@@ -173,5 +174,8 @@ func (f *feature) runsOn(s shape) bool {
 func (f *feature) lacksTag() bool { return f.usesFranz && !hasVirtualLocks }
 
 func (f *feature) excludes(other *feature) bool {
+	if slices.Contains(f.never, other.name) {
+		return true
+	}
 	return f.only != nil && !other.anywhere && !slices.Contains(f.only, other.name) && !slices.Contains(f.needs, other.name)
 }

@@ -15,7 +15,7 @@ import (
 // every broker group.
 var withRacks = []string{
 	"normal", "pop", "ordered", "idle", "dedup", "merged", "timed", "transactions", "grpc", "http", "listener",
-	"latency", "async-flush", "two-copies", "elect",
+	"latency", "async-flush", "two-copies", "elect", "majority", "far-server",
 	"kill", "restart", "power-loss", "crash-point", "lost-disk", "cut", "one-way-cut",
 	"partial-partition", "flapping-link", "packet-loss", "lost-rack",
 }

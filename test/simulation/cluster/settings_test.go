@@ -77,7 +77,11 @@ func (s *server) flushesLater() bool {
 // powerFails tells the model that servers are about to lose power. Messages may be lost only if no in-sync replica is sure to keep them.
 func (w *world) powerFails(victims []*server) {
 	forgetful := len(slices.DeleteFunc(slices.Clone(victims), func(s *server) bool { return !s.flushesLater() }))
-	safe := forgetful < cmp.Or(w.shape.replicas, w.shape.servers)
+	copies := cmp.Or(w.shape.replicas, w.shape.servers)
+	if w.has("majority") {
+		copies = copies/2 + 1
+	}
+	safe := forgetful < copies
 	w.model.locked(func() { safe = safe && w.model.redundantLocked() })
 	if forgetful > 0 && !safe {
 		w.logf("the messages since the last sync may be lost")
