@@ -38,7 +38,7 @@ func testLeases(t *testing.T) {
 	if n := other.leases.Load(); n > 0 {
 		t.Errorf("a broker that is not the master has got %d leases", n)
 	}
-	set := protocol.SyncStateSet{Members: []int64{1, 2}, Epoch: 1, Registrations: map[int64]int64{1: 1, 2: 1}}
+	set := protocol.SyncStateSet{Members: []int64{1, 2}, Epoch: c.group(servers).SyncStateSetEpoch, Registrations: map[int64]int64{1: 1, 2: 1}}
 	if code := c.ask(servers, protocol.ControllerAlterSyncStateSet, &protocol.AlterSyncStateSetRequest{BrokerName: "broker-a", MasterID: first.id, MasterEpoch: 1}, &set, nil, nil); code != 0 {
 		t.Fatalf("change the in-sync set: %d", code)
 	}

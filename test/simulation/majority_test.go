@@ -228,9 +228,9 @@ func TestHistoriesByMajorityWithMoves(t *testing.T) {
 func TestMistakesOfMajoritiesAreFound(t *testing.T) {
 	t.Parallel()
 	findMistakes(t, runMajority, []mistake{
-		{name: "unstored-quorum", noticedBy: 1, unstoredQuorum: true},
-		{name: "no-fence", noticedBy: 1, noFence: true},
-		{name: "longest-log", noticedBy: 1, longestLog: true},
-		{name: "elect-drops", noticedBy: 1, electDrops: true},
+		{name: "unstored-quorum", noticedBy: 11, unstoredQuorum: true},
+		{name: "no-fence", noticedBy: 70, noFence: true},
+		{name: "longest-log", noticedBy: 598, longestLog: true},
+		{name: "elect-drops", noticedBy: 5031, electDrops: true},
 	})
 }

@@ -6,7 +6,9 @@
 package cluster
 
 import (
+	"context"
 	"math/rand/v2"
+	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
@@ -25,6 +27,9 @@ var _ = register(
 	},
 	// Only the feature majority turns it on. The replicas of the far server then lack the newest messages.
 	feature{name: "far-server", fits: clustered, start: func(w *world, rng *rand.Rand) {
-		w.network.Slow(virtual.Around(pick(rng, w.servers()).Host), virtual.Link{Delay: farDelay})
+		far := pick(rng, w.servers())
+		// The delay begins with the clients, because other features expect to create their topics in little time.
+		slow := sync.OnceFunc(func() { w.network.Slow(virtual.Around(far.Host), virtual.Link{Delay: farDelay}) })
+		w.client(func(context.Context) { slow() })
 	}},
 )
