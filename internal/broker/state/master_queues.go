@@ -82,7 +82,7 @@ func rangesOfTopic(ctx context.Context, m Master, q RangeQuery) (ranges []QueueR
 			search.Fields.Add("timestamp", strconv.FormatInt(q.Expired, 10))
 			first, err := offsetAt(ctx, m, search, q.Topic, r.ID)
 			// RocketMQ 4 returns the message that is nearest to the time, which can be the last expired one.
-			if first > r.Min && first == q.Begin(r.ID)-1 {
+			if first > r.Min && first == q.Begins[r.ID]-1 {
 				first++
 			}
 			return first, err

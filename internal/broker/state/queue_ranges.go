@@ -4,17 +4,17 @@
 package state
 
 // A copy asks its master for the ranges of many queues at once, with GET_STATE for the table RangesTable. The body of
-// the request is a JSON array of RangeQuery. That of the response has an array of QueueRange for each of the first
+// the request is a JSON array of RangeQuery. That of the response has a topicRanges for each of the first
 // queries. Masters without that table get a request for each topic: see rangesOfTopic.
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -35,8 +35,8 @@ const (
 // RangeQuery asks for the queues of a topic.
 type RangeQuery struct {
 	Topic string `json:"topic"`
-	// Begins holds the first offset of each queue at the copy, by queue id. Ids beyond its end have 0.
-	Begins []int64 `json:"begins,omitempty"`
+	// Begins holds the first offset of each queue at the copy, by queue id, unless that is 0.
+	Begins map[int32]int64 `json:"begins,omitempty"`
 	// Expired is the store time, in Unix milliseconds, up to which messages have expired. Only Begins needs it.
 	Expired int64 `json:"expired,omitempty"`
 }
@@ -50,19 +50,17 @@ type QueueRange struct {
 	Unexpired int64 `json:"unexpired"`
 }
 
-// Begin returns the first offset of a queue at the copy.
-func (q RangeQuery) Begin(queueID int32) int64 {
-	if queueID < 0 || int(queueID) >= len(q.Begins) {
-		return 0
-	}
-	return q.Begins[queueID]
+// topicRanges is the result of a RangeQuery.
+type topicRanges struct {
+	Topic  string       `json:"topic"`
+	Queues []QueueRange `json:"queues"`
 }
 
 // setUnexpired completes r. lastTime returns the store time of the queue's last message, or at most 0 if that is unknown.
 // search returns the first offset from the time q.Expired on. Both are called only if needed.
 func (q RangeQuery) setUnexpired(r *QueueRange, lastTime func() int64, search func() (int64, error)) error {
 	r.Unexpired = r.Min
-	if r.Min >= r.Max || q.Begin(r.ID) <= r.Min {
+	if r.Min >= r.Max || q.Begins[r.ID] <= r.Min {
 		return nil
 	}
 	if last := lastTime(); last > 0 && last <= q.Expired {
@@ -100,8 +98,8 @@ func RangesAt(ctx context.Context, m Master, queries []RangeQuery, found func(Ra
 			if len(results) == 0 || len(results) > len(page) {
 				return fmt.Errorf("the master has answered %d of %d queries for queue ranges", len(results), len(page))
 			}
-			for i, ranges := range results {
-				if err := found(page[i], ranges, nil); err != nil {
+			for i, result := range results {
+				if err := found(page[i], result.Queues, nil); err != nil {
 					return err
 				}
 			}
@@ -113,7 +111,7 @@ func RangesAt(ctx context.Context, m Master, queries []RangeQuery, found func(Ra
 
 // queryPages divides queries among requests.
 func queryPages(queries []RangeQuery) (pages [][]RangeQuery) {
-	const fixedBytes, offsetBytes = 50, 20
+	const fixedBytes, offsetBytes = 50, 28
 	start, size := 0, 0
 	for i, q := range queries {
 		size += fixedBytes + len(q.Topic) + offsetBytes*len(q.Begins)
@@ -126,17 +124,14 @@ func queryPages(queries []RangeQuery) (pages [][]RangeQuery) {
 }
 
 // askRanges sends one request. served is false if the master does not have RangesTable.
-func askRanges(ctx context.Context, m Master, queries []RangeQuery) (results [][]QueueRange, served bool, err error) {
-	body, err := json.Marshal(queries)
-	if err != nil {
-		return nil, false, err
-	}
+func askRanges(ctx context.Context, m Master, queries []RangeQuery) (results []topicRanges, served bool, err error) {
+	body := javajson.Marshal(queries, javajson.Standard)
 	req := &remoting.Command{Code: protocol.GetState, Header: header.Of(&protocol.GetStateHeader{Table: RangesTable}), Body: body}
 	resp, err := m.Call(ctx, tableTimeout, req)
 	if err != nil || resp.Fields.Text("table") != RangesTable {
 		return nil, false, err
 	}
-	if err := json.Unmarshal(resp.Body, &results); err != nil {
+	if err := javajson.Unmarshal(resp.Body, &results); err != nil {
 		return nil, false, fmt.Errorf("decode the queue ranges of the master: %w", err)
 	}
 	return results, true, nil
@@ -153,23 +148,23 @@ func (s *State) RangesPage(ctx context.Context, request []byte, times TimeSearch
 		return nil, protocol.Errorf(protocol.InvalidParameter, "the queries have %d bytes, at most %d are allowed", len(request), maxQueryBytes)
 	}
 	var queries []RangeQuery
-	if err := json.Unmarshal(request, &queries); err != nil {
+	if err := javajson.Unmarshal(request, &queries); err != nil {
 		return nil, protocol.Errorf(protocol.InvalidParameter, "the body is not a list of queries for queue ranges: %v", err)
 	}
-	var results [][]QueueRange
+	var results []topicRanges
 	queues, began := 0, time.Now()
 	for _, q := range queries {
 		ranges, err := s.rangesOf(ctx, q, times)
 		if err != nil {
 			return nil, err
 		}
-		results = append(results, ranges)
+		results = append(results, topicRanges{q.Topic, ranges})
 		queues += len(ranges)
 		if queues >= pageQueues || time.Since(began) > rangePageTime {
 			break
 		}
 	}
-	return json.Marshal(results)
+	return javajson.Marshal(results, javajson.Standard), nil
 }
 
 // rangesOf answers a query with the queues of this broker.

@@ -5,9 +5,9 @@ package state
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -42,7 +42,7 @@ func (m farMaster) Call(ctx context.Context, _ time.Duration, req *remoting.Comm
 	switch req.Code {
 	case protocol.GetState:
 		var queries []RangeQuery
-		if err := json.Unmarshal(req.Body, &queries); err != nil {
+		if err := javajson.Unmarshal(req.Body, &queries); err != nil {
 			return nil, err
 		}
 		return m.getState(queries)
@@ -58,11 +58,15 @@ func (m farMaster) Call(ctx context.Context, _ time.Duration, req *remoting.Comm
 
 // answering returns a farMaster.getState that answers some of the queries.
 func answering(most int) func([]RangeQuery) (*remoting.Command, error) {
-	return func(queries []RangeQuery) (resp *remoting.Command, err error) {
-		resp = new(remoting.Command)
+	return func(queries []RangeQuery) (*remoting.Command, error) {
+		resp := new(remoting.Command)
 		resp.Fields.Add("table", RangesTable)
-		resp.Body, err = json.Marshal(slices.Repeat([][]QueueRange{{farRange}}, min(len(queries), most)))
-		return resp, err
+		var results []topicRanges
+		for _, q := range queries[:min(len(queries), most)] {
+			results = append(results, topicRanges{q.Topic, []QueueRange{farRange}})
+		}
+		resp.Body = javajson.Marshal(results, javajson.Standard)
+		return resp, nil
 	}
 }
 
@@ -92,7 +96,7 @@ func TestRangesAt(t *testing.T) {
 				var queries []RangeQuery
 				seen := map[string]*atomic.Int32{}
 				for i := range topics {
-					queries = append(queries, RangeQuery{Topic: fmt.Sprint("t", i), Begins: []int64{row.begin}, Expired: 1})
+					queries = append(queries, RangeQuery{Topic: fmt.Sprint("t", i), Begins: map[int32]int64{0: row.begin}, Expired: 1})
 					seen[queries[i].Topic] = new(atomic.Int32)
 				}
 				began, want := time.Now(), []QueueRange{{Min: 2, Max: 10, Unexpired: row.unexpired}}
@@ -129,10 +133,36 @@ func TestRangesAtRefusesPageWithoutResults(t *testing.T) {
 
 func TestRangesPageRefusesBadQueries(t *testing.T) {
 	t.Parallel()
-	for _, body := range []string{"", "{}", `[{"begins":"x"}]`, "[" + strings.Repeat(" ", maxQueryBytes) + "]"} {
+	for _, body := range []string{"[", "7", `[{"begins":"x"}]`, "[" + strings.Repeat(" ", maxQueryBytes) + "]"} {
 		if _, err := new(State).RangesPage(t.Context(), []byte(body), nil); !protocol.HasCode(err, protocol.InvalidParameter) {
 			t.Errorf("body %.20q: error %v", body, err)
 		}
+	}
+}
+
+// The decoder limits its memory by the length of the text, and the master limits that length.
+func TestExtremeRangePagesAreDecoded(t *testing.T) {
+	t.Parallel()
+	wide := func(begin int64) []RangeQuery {
+		q := RangeQuery{Topic: "t", Begins: map[int32]int64{}, Expired: 1}
+		for id := range int32(protocol.MaxQueues) {
+			q.Begins[id] = begin
+		}
+		return []RangeQuery{q}
+	}
+	short := slices.Repeat([]RangeQuery{{Topic: "t", Begins: map[int32]int64{0: 1}, Expired: 1}}, 5000)
+	bare := slices.Repeat([]RangeQuery{{Topic: "t"}}, 5000)
+	for _, page := range queryPages(slices.Concat(wide(1), short, wide(math.MaxInt64), bare)) {
+		var queries []RangeQuery
+		body := javajson.Marshal(page, javajson.Standard)
+		if err := javajson.Unmarshal(body, &queries); err != nil || len(queries) != len(page) || len(body) > maxQueryBytes {
+			t.Errorf("%d of %d queries in %d bytes, error %v", len(queries), len(page), len(body), err)
+		}
+	}
+	var results []topicRanges
+	body := javajson.Marshal(slices.Repeat([]topicRanges{{Topic: "t"}}, len(bare)), javajson.Standard)
+	if err := javajson.Unmarshal(body, &results); err != nil || len(results) != len(bare) {
+		t.Errorf("%d results without queues, error %v", len(results), err)
 	}
 }
 

@@ -113,13 +113,14 @@ func (c Queues) query(name string) state.RangeQuery {
 	if cfg == nil || cfg.CleanupPolicy == topic.Compaction { // Each broker compacts by itself, and reports its gaps.
 		return q
 	}
+	begins := map[int32]int64{}
 	for id := range min(cfg.Queues(), protocol.MaxQueues) {
 		if low, _ := c.Store.QueueRange(name, id); low > 0 {
-			q.Begins = append(q.Begins, make([]int64, int(id)-len(q.Begins))...)
-			q.Begins = append(q.Begins, low)
+			begins[id] = low
 		}
 	}
-	if q.Begins != nil { // Brokers remove expired messages at different times. Those are no loss.
+	if len(begins) > 0 { // Brokers remove expired messages at different times. Those are no loss.
+		q.Begins = begins
 		q.Expired = c.Store.Now().Add(-cmp.Or(cfg.Reserved, c.Retention())).UnixMilli()
 	}
 	return q
@@ -135,7 +136,7 @@ func (c Queues) missing(q state.RangeQuery, theirs []state.QueueRange) (ranges [
 		if _, end := c.Store.QueueRange(q.Topic, r.ID); end < r.Max {
 			ranges = append(ranges, queueRange{queue, max(end, r.Min), r.Max, false})
 		}
-		if begin := min(q.Begin(r.ID), r.Max); r.Unexpired < begin {
+		if begin := min(q.Begins[r.ID], r.Max); r.Unexpired < begin {
 			ranges = append(ranges, queueRange{queue, r.Unexpired, begin, true})
 		}
 	}
