@@ -34,14 +34,14 @@ func (c *copier) copyCompacted(ctx context.Context) error {
 		return nil
 	}
 	dir := compactedDir + archive.Escape(c.group.Name) + "/"
-	have, err := c.storedByStem(ctx, dir)
+	have, err := c.shelf.byStem(ctx, dir)
 	if err != nil {
 		return err
 	}
 	for _, s := range c.segments {
 		stem := dir + s.Name + "-"
-		ref, err := have[stem], error(nil)
-		if ref.Size != singleSize(s.Size) {
+		ref, found, err := c.shelf.findSegment(ctx, have, stem, s.Size)
+		if !found && err == nil {
 			ref, err = c.copySegment(ctx, stem, &s)
 		}
 		switch {
@@ -65,8 +65,9 @@ func (c *copier) copySegment(ctx context.Context, stem string, s *compactfile.Se
 	if compactfile.NameOf(content) != s.Name {
 		return archive.Ref{}, brokerError{fmt.Errorf("the segment %s has arrived with another content", s.Name)}
 	}
-	c.o.Progress.Copied.Add(s.Size)
-	return putSingle(ctx, c.o.Archive, stem, archive.State, content)
+	ref, err := c.shelf.putSegment(ctx, stem, content)
+	c.o.Progress.Copied.Add(ref.Size)
+	return ref, err
 }
 
 // writeCompacted restores the segments.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/sleep"
@@ -74,6 +75,17 @@ func createLocked(ctx context.Context, o CreateOptions, masters []admin.Broker, 
 			return nil, err
 		}
 	}
+	compress, err := allFinished(ctx, copiers)
+	if err != nil {
+		return nil, err
+	}
+	shelf, err := openShelf(ctx, o.Archive, compress)
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range copiers {
+		c.shelf = shelf
+	}
 	// The metadata is not older than any snapshot. Otherwise the restored brokers would undo changes of topics.
 	for first, stale := copiers[0], true; stale; {
 		if err := first.retry(ctx, func(ctx context.Context) error { return first.copyMetadata(ctx, m) }); err != nil {
@@ -89,6 +101,9 @@ func createLocked(ctx context.Context, o CreateOptions, masters []admin.Broker, 
 		}
 	}
 	for _, c := range copiers {
+		if compress {
+			c.group.needFormat(dataformat.V11)
+		}
 		m.Groups = append(m.Groups, c.group)
 	}
 	if !o.Admin.Shared() {
@@ -114,10 +129,29 @@ func createLocked(ctx context.Context, o CreateOptions, masters []admin.Broker, 
 	return m, err
 }
 
+// allFinished reports whether all groups have finished the upgrade to the format of compressed objects. The format in a
+// snapshot can be lower, because a directory gets a format only when its records need it.
+func allFinished(ctx context.Context, copiers []*copier) (bool, error) {
+	for _, c := range copiers {
+		format := c.snapshot.Format
+		if format >= dataformat.V11 {
+			continue
+		}
+		if err := c.retry(ctx, func(ctx context.Context) (err error) {
+			format, err = clusteradmin.FinishedFormat(ctx, c.o.Admin, c.master.Addr)
+			return fromBroker(err)
+		}); err != nil || format < dataformat.V11 {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
 // copier copies one broker group.
 type copier struct {
 	o      *CreateOptions
 	master admin.Broker
+	shelf  *shelf
 
 	snapshot *protocol.BackupSnapshot // nil: a new one is needed
 	objects  []protocol.BackupArchived

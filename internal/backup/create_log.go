@@ -43,8 +43,12 @@ func printOf(record []byte) (print uint64) {
 // parseChunk returns the chunk that has a name in the directory of its group. ok is false if it cannot be used again.
 func parseChunk(name string, ref archive.Ref) (s stored, ok bool) {
 	s.Ref = ref
-	_, err := fmt.Sscanf(name, chunkStem, &s.From, &s.To, &s.last, &s.print)
-	return s, err == nil && 0 <= s.From && s.From <= s.last && s.last < s.To && ref.Size > s.last-s.From // the size shows most files that were cut
+	name, compressed := archive.PlainName(name)
+	if _, err := fmt.Sscanf(name, chunkStem, &s.From, &s.To, &s.last, &s.print); err != nil {
+		return s, false
+	}
+	cut := !compressed && ref.Size <= s.last-s.From // For a compressed chunk, see shelf.isWhole.
+	return s, 0 <= s.From && s.From <= s.last && s.last < s.To && !cut
 }
 
 // storedChunks returns the chunks of the group by where they begin, the longest first.
@@ -88,7 +92,7 @@ func (c *copier) copyLog(ctx context.Context) (err error) {
 			n++
 			go func() {
 				var err error
-				if chunk.Ref, err = c.o.Archive.Put(ctx, stem, b); err == nil {
+				if chunk.Ref, err = c.shelf.put(ctx, stem, b); err == nil {
 					c.o.Progress.Copied.Add(chunk.Size)
 				}
 				uploaded <- err
@@ -107,18 +111,27 @@ func (c *copier) copyLog(ctx context.Context) (err error) {
 	return nil
 }
 
-// findChunk returns the first of some stored chunks that is a part of the master's log.
+// findChunk returns the first of some stored chunks that is a part of the master's log, and that the backup may use.
 func (c *copier) findChunk(ctx context.Context, candidates []stored) (chunk Chunk, found bool, err error) {
 	for _, s := range candidates {
-		if s.To > c.group.fileEnd(s.From) {
-			continue
+		found, err = c.inLog(ctx, s)
+		if found && isCompressed(s.Ref) {
+			found, err = c.shelf.mayUse(ctx, s.Ref, archive.Log)
 		}
-		record, _, err := c.read(ctx, protocol.BackupLog, "", s.last, s.last+1)
-		if err != nil || printOf(record) == s.print {
-			return s.Chunk, err == nil, err
+		if found || err != nil {
+			return s.Chunk, found, err
 		}
 	}
 	return Chunk{}, false, nil
+}
+
+// inLog reports whether a chunk is a part of the master's log.
+func (c *copier) inLog(ctx context.Context, s stored) (bool, error) {
+	if s.To > c.group.fileEnd(s.From) {
+		return false, nil
+	}
+	record, _, err := c.read(ctx, protocol.BackupLog, "", s.last, s.last+1)
+	return err == nil && printOf(record) == s.print, err
 }
 
 // readChunk builds the chunk that begins at a physical offset, and ends at end or before. stem begins its name, and is "" if there are no records, only a blank.

@@ -5,7 +5,6 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -13,42 +12,36 @@ import (
 )
 
 // healEarlier uploads the chunks again that earlier backups of the group lack, as far as the master still has their records. Equal records give
-// an equal chunk. The new backup alone would not heal the others, because its chunks can end elsewhere.
+// a chunk with an equal name. The new backup alone would not heal the others, because its chunks can end elsewhere.
 func (c *copier) healEarlier(ctx context.Context) error {
-	a, have := c.o.Archive, map[archive.Ref]bool{}
-	list, err := names(ctx, a)
-	if err != nil || len(list) == 0 {
+	have, seen := map[string]archive.Ref{}, map[string]bool{}
+	if err := c.o.Archive.List(ctx, logDir(c.group.Name), func(ref archive.Ref) { have[ref.Name] = ref }); err != nil {
 		return err
 	}
-	if err := a.List(ctx, logDir(c.group.Name), func(ref archive.Ref) { have[ref] = true }); err != nil {
-		return err
-	}
-	for _, l := range list { // a copy, so that only one manifest is in memory
-		if err := l.load(ctx, a); err != nil && !errors.Is(err, archive.ErrCold) {
-			return err
-		}
-		if l.Manifest == nil || l.Manifest.Cluster != c.master.Cluster {
-			continue
+	return eachBackup(ctx, c.o.Archive, func(l *Listed) error {
+		if l.Manifest.Cluster != c.master.Cluster {
+			return nil
 		}
 		for _, g := range l.Manifest.Groups {
 			for _, chunk := range g.Chunks {
-				if g.Name != c.group.Name || have[chunk.Ref] {
+				if g.Name != c.group.Name || have[chunk.Name] == chunk.Ref || seen[chunk.Name] {
 					continue
 				}
-				have[chunk.Ref] = true
-				if healed, err := c.heal(ctx, chunk); err != nil {
+				seen[chunk.Name] = true
+				if healed, err := c.heal(ctx, chunk, have[chunk.Name]); err != nil {
 					return err
 				} else if healed {
 					c.o.Notice(fmt.Sprintf("uploaded %s again, which backup %s needs", chunk.Name, l.ID))
 				}
 			}
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
-// heal uploads a chunk, unless the master lacks its records.
-func (c *copier) heal(ctx context.Context, want Chunk) (healed bool, err error) {
+// heal uploads a chunk in the form that it had, unless the master lacks its records. listed is the object that has its
+// name and another size, if there is one.
+func (c *copier) heal(ctx context.Context, want Chunk, listed archive.Ref) (healed bool, err error) {
 	g := &c.group
 	if want.From < g.LogBegin || want.To > g.fileEnd(want.From) || want.Size > archive.MaxObject {
 		return false, nil
@@ -58,17 +51,29 @@ func (c *copier) heal(ctx context.Context, want Chunk) (healed bool, err error) 
 	if !ok {
 		return false, nil
 	}
-	if _, found, err := c.findChunk(ctx, []stored{s}); !found {
+	if found, err := c.inLog(ctx, s); !found {
 		return false, err
+	}
+	if isCompressed(listed) { // Another version of the encoder may have healed it.
+		if whole, err := c.shelf.isWhole(ctx, listed, archive.Log); whole || err != nil {
+			return false, err
+		}
 	}
 	defer func(lost []string) { g.Lost = lost }(g.Lost)
 	var b archive.Builder
 	_, stem, err := c.readChunk(ctx, want.From, want.To, &b)
-	if err != nil || stem == "" || b.Name(stem) != want.Name {
+	plainName, compressed := archive.PlainName(want.Name)
+	if err != nil || stem == "" || b.Name(stem) != plainName {
 		return false, err
 	}
-	if _, err = c.o.Archive.Put(ctx, stem, &b); err == nil {
-		c.o.Progress.Copied.Add(want.Size)
+	put := c.o.Archive.Put
+	if compressed {
+		put = c.o.Archive.PutCompressed
 	}
-	return err == nil, err
+	ref, err := put(ctx, stem, &b)
+	if err != nil {
+		return false, err
+	}
+	c.o.Progress.Copied.Add(ref.Size)
+	return true, nil
 }

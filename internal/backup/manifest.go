@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -39,7 +40,7 @@ type Manifest struct {
 type Group struct {
 	Name      string            `json:"name"`
 	Version   string            `json:"version"` // of its master
-	Format    int               `json:"format"`  // of the data directory
+	Format    int               `json:"format"`  // that a binary must understand to restore the group
 	Settings  map[string]string `json:"settings"`
 	Changed   map[string]string `json:"changed,omitempty"` // see protocol.BackupSnapshot
 	LogBegin  int64             `json:"logBegin"`
@@ -54,6 +55,16 @@ type Group struct {
 
 	Origin        protocol.BackupOrigin `json:"origin,omitzero"`         // of its master
 	AccessControl *bool                 `json:"accessControl,omitempty"` // see protocol.BackupSnapshot
+	// StoreFormat is the format of the data directory if that is below Format, and otherwise 0.
+	StoreFormat int `json:"storeFormat,omitempty"`
+}
+
+// needFormat makes binaries that do not understand a format refuse to restore the group.
+func (g *Group) needFormat(format int) {
+	if g.Format < format {
+		g.StoreFormat = dataformat.Reported(g.Format)
+		g.Format = format
+	}
 }
 
 // Chunk is an object with the records that begin between two physical offsets, in one file of the log.
@@ -240,12 +251,17 @@ func Find(ctx context.Context, a *archive.Archive, id string) (*Manifest, error)
 	return nil, fmt.Errorf("%s has no backup %.40q: the newest one is %s, and 'goddard backup list' shows all", a, id, list[len(list)-1].ID)
 }
 
-// putSingle stores an object with one block.
-func putSingle(ctx context.Context, a *archive.Archive, stem string, kind archive.Kind, content []byte) (archive.Ref, error) {
-	var b archive.Builder
+// single returns an object with one block.
+func single(kind archive.Kind, content []byte) *archive.Builder {
+	b := new(archive.Builder)
 	b.Reset(kind)
 	b.Add(content)
-	return a.Put(ctx, stem, &b)
+	return b
+}
+
+// putSingle stores a plain object with one block.
+func putSingle(ctx context.Context, a *archive.Archive, stem string, kind archive.Kind, content []byte) (archive.Ref, error) {
+	return a.Put(ctx, stem, single(kind, content))
 }
 
 // readSingle returns the content of an object with one block.

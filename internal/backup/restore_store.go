@@ -4,6 +4,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -64,7 +65,7 @@ func (r *storeRestore) run(ctx context.Context, settings []config.KV) error {
 			return err
 		}
 	}
-	if err := dataformat.Mark(vfs.OS, r.root, r.g.Format); err != nil {
+	if err := dataformat.Mark(vfs.OS, r.root, cmp.Or(r.g.StoreFormat, r.g.Format)); err != nil {
 		return err
 	}
 	return r.buildQueues(ctx, settings, contents)

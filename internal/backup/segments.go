@@ -11,7 +11,6 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
-	"strings"
 
 	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
@@ -41,13 +40,13 @@ func (c *copier) copySegments(ctx context.Context) error {
 		return nil
 	}
 	dir := segmentsDir + archive.Escape(c.group.Name) + "/"
-	have, err := c.storedByStem(ctx, dir)
+	have, err := c.shelf.byStem(ctx, dir)
 	if err != nil {
 		return err
 	}
 	for _, s := range c.moved.segments {
-		ref, err := have[dir+s.Name+"-"], error(nil)
-		if ref.Size != singleSize(s.Size) {
+		ref, found, err := c.shelf.findSegment(ctx, have, dir+s.Name+"-", s.Size)
+		if !found && err == nil {
 			ref, err = c.copyMoved(ctx, dir, s)
 		}
 		switch {
@@ -74,8 +73,9 @@ func (c *copier) copyMoved(ctx context.Context, dir string, s protocol.BackupArc
 		c.group.Lost = append(c.group.Lost, lost...)
 		stem = dir + "incomplete-"
 	}
-	c.o.Progress.Copied.Add(s.Size)
-	return putSingle(ctx, c.o.Archive, stem, archive.State, content)
+	ref, err := c.shelf.putSegment(ctx, stem, content)
+	c.o.Progress.Copied.Add(ref.Size)
+	return ref, err
 }
 
 // check verifies the content of a segment. lost describes the wanted messages in its damaged parts.
@@ -101,25 +101,6 @@ func (m movedMessages) check(content []byte, digest string) (lost []string, inta
 		}
 	}
 	return lost, intact
-}
-
-// storedByStem returns the objects in a directory of the archive, by their names without the hash.
-func (c *copier) storedByStem(ctx context.Context, dir string) (map[string]archive.Ref, error) {
-	have := map[string]archive.Ref{}
-	err := c.o.Archive.ListReadable(ctx, dir, func(ref archive.Ref) {
-		if archive.HasHash(ref.Name) {
-			have[ref.Name[:strings.LastIndexByte(ref.Name, '-')+1]] = ref
-		}
-	})
-	return have, err
-}
-
-// singleSize returns the size of the object that putSingle makes of some bytes.
-func singleSize(content int64) int64 {
-	var empty archive.Builder
-	empty.Reset(archive.State)
-	empty.Add(nil)
-	return content + int64(empty.Len())
 }
 
 // writeSegments restores the segments. It numbers them anew, in the same order.

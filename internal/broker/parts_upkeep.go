@@ -359,6 +359,8 @@ func (b *Broker) openTier(_ context.Context, d *Deps) (err error) {
 			}
 		},
 		KeepsLog: t.Keeping,
+	}, state.Component{
+		Name: "compression of tiered objects", Kind: statelog.Compressed.Name, Apply: func([]byte, int64) error { return nil },
 	})
 	return nil
 }

@@ -4,6 +4,7 @@
 package console
 
 import (
+	"crypto/rand"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -30,10 +31,14 @@ func (b *browser) inEachLanguage(name, path, english, chinese string) {
 }
 
 func TestBackupsAndTopicSizes(t *testing.T) {
+	var body strings.Builder // It is random, so that it still has some KiB in the tiered store.
+	for body.Len() < 3000 {
+		body.WriteString(rand.Text())
+	}
 	s := startServer(t, nil, "--set", "backupURL=file://"+t.TempDir(), "--set", "backupInterval=2s", "--set", "backupKeep=3",
 		"--set", "tieredStoreURL=file://"+t.TempDir(), "--set", "tieredUploadDelay=100")
 	for _, args := range [][]string{
-		{"topic", "create", "orders", "-a", "tiered.local.time=1"}, {"topic", "create", "empty"}, {"produce", "orders", strings.Repeat("x", 3000)},
+		{"topic", "create", "orders", "-a", "tiered.local.time=1"}, {"topic", "create", "empty"}, {"produce", "orders", body.String()[:3000]},
 	} {
 		if out, err := exec.Command(binary(), append(args, "-n", s.nameServer)...).CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)

@@ -6,7 +6,7 @@
 package e2e
 
 import (
-	"bytes"
+	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -54,12 +54,22 @@ func recordBodies(records []message.Record) (bodies []string) {
 	return bodies
 }
 
+// randomText returns a text that compression shrinks only to about two thirds.
+func randomText(size int) string {
+	var text strings.Builder
+	for text.Len() < size {
+		text.WriteString(rand.Text())
+	}
+	return text.String()[:size]
+}
+
 // sendNumbered sends messages of about 1,000 bytes to queue 0, and returns their bodies.
 func (w *wire) sendNumbered(topic, prefix string, n int) []string {
 	w.t.Helper()
-	bodies := numbered(prefix+strings.Repeat(".", 1000), n)
-	for i, body := range bodies {
-		w.send(outgoing{topic: topic, body: []byte(body), props: properties(true, "KEYS", fmt.Sprint(prefix, i))})
+	bodies := numbered(prefix, n)
+	for i := range bodies {
+		bodies[i] += randomText(1000)
+		w.send(outgoing{topic: topic, body: []byte(bodies[i]), props: properties(true, "KEYS", fmt.Sprint(prefix, i))})
 	}
 	return bodies
 }
@@ -183,7 +193,7 @@ func TestBackupsShareAndCheckTheirObjects(t *testing.T) {
 		t.Fatal(err)
 	}
 	second := createBackup(t, s, url)
-	if second.Bytes < 400_000 || second.UploadedBytes > 50_000 {
+	if second.Bytes < 200_000 || second.UploadedBytes > 50_000 {
 		t.Errorf("%d of %d bytes were uploaded again", second.UploadedBytes, second.Bytes)
 	}
 	wantFailure("has data", "restore", url, "--data", s.data)
@@ -208,7 +218,8 @@ func TestBackupsShareAndCheckTheirObjects(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(chunks[2], bytes.Replace(content, []byte("...."), []byte("..!."), 1), 0o600); err != nil {
+	content[len(content)/2] ^= 1
+	if err := os.WriteFile(chunks[2], content, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	data := t.TempDir()

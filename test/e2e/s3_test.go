@@ -6,7 +6,7 @@
 package e2e
 
 import (
-	"fmt"
+	"math/rand/v2"
 	"net/http"
 	"os"
 	"slices"
@@ -79,12 +79,14 @@ func s3HasManyObjects(t *testing.T, p *s3Proxy) {
 	}
 }
 
-// sendLarge sends messages of 256 KiB to queue 0, and returns their bodies.
+// sendLarge sends messages of 256 KiB to queue 0, and returns their bodies. These do not shrink, so objects have several parts.
 func (w *wire) sendLarge(topic string, from, to int) (bodies []string) {
 	w.t.Helper()
 	for n := from; n < to; n++ {
-		bodies = append(bodies, strings.Repeat(fmt.Sprintf("%8d", n), 32<<10))
-		w.send(outgoing{topic: topic, body: []byte(bodies[n-from])})
+		body := make([]byte, 256<<10)
+		_, _ = rand.NewChaCha8([32]byte{byte(n)}).Read(body)
+		bodies = append(bodies, string(body))
+		w.send(outgoing{topic: topic, body: body})
 	}
 	return bodies
 }

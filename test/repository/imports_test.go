@@ -41,7 +41,7 @@ const roles = "console/...,proxy/...,kafka/...,listener/...,broker/...,controlle
 var layers = []string{
 	"cmd/...,examples/...,test/...,testcluster/testsite", "cli/...", "node/...", "backup/...", "client/clienttest", "testcluster/...", roles, "client/...", "admin/...", "access/...",
 	"cluster/...", "store/...", "config/...", "routing/...", "transport/...", "wire/...", "environ", "disk/...", "text/...",
-	"budget/metered,budget/usage", "budget/...", "observe/...", "parallel,sleep,vsync",
+	"budget/metered,budget/usage", "budget/...", "observe/...", "compression,parallel,sleep,vsync",
 }
 
 // brokerFamilies lists the families of packages in the folder broker from the highest to the lowest. A package may

@@ -89,8 +89,12 @@ func (a *Archive) Put(ctx context.Context, stem string, b *Builder) (Ref, error)
 	return ref, a.put(ctx, ref.Name, b.data)
 }
 
-// PutVerified is like Put, and then reads the object again and compares it.
+// PutVerified is like Put, and then reads the object again and compares it. It also checks that the compressed blocks
+// give their content back.
 func (a *Archive) PutVerified(ctx context.Context, stem string, b *Builder) (Ref, error) {
+	if err := eachBlock(b.data, func([]byte) {}); err != nil {
+		return Ref{}, fmt.Errorf("the new object %s could not be read: %w", stem, err)
+	}
 	ref, err := a.Put(ctx, stem, b)
 	if err != nil {
 		return ref, err
@@ -135,6 +139,9 @@ func (a *Archive) put(ctx context.Context, name string, data []byte) error {
 
 // Read returns the contents of all blocks of an object. It checks the hash, too.
 func (a *Archive) Read(ctx context.Context, ref Ref, kind Kind) (blocks [][]byte, err error) {
+	if _, compressed := PlainName(ref.Name); compressed {
+		return a.readCompressed(ctx, ref, kind)
+	}
 	data, err := a.get(ctx, ref.Name, 0, ref.Size+1)
 	if err != nil {
 		return nil, err

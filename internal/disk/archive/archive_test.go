@@ -210,6 +210,8 @@ func FuzzDecodeObject(f *testing.F) {
 	b.Reset(Log)
 	b.Add([]byte("content"))
 	f.Add(b.data)
+	compressed, _ := build(Log, true, mixedBlocks())
+	f.Add(compressed.data)
 	f.Fuzz(func(t *testing.T, data []byte) {
 		blocks, err := decodeObject(data, Log)
 		if err != nil {
@@ -219,6 +221,15 @@ func FuzzDecodeObject(f *testing.F) {
 		again.Reset(Log)
 		for _, block := range blocks {
 			again.Add(block)
+		}
+		// Replace the compressed blocks by their plain form.
+		for at, i := headerBytes, 0; at < len(data); i++ {
+			_, size, _ := decodeBlock(data[at:], MaxObject)
+			if isCompressed(data[at:]) {
+				plain := appendBlock(nil, blocks[i], false)
+				data, size = slices.Concat(data[:at], plain, data[at+size:]), len(plain)
+			}
+			at += size
 		}
 		if !bytes.Equal(again.data[headerBytes:], data[headerBytes:]) {
 			t.Errorf("%x was decoded as %x", data, blocks)

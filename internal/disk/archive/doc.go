@@ -7,9 +7,9 @@
 // The package uses these terms:
 //   - A bucket stores named byte strings. It is either a directory tree, or the keys below a prefix in S3.
 //   - An object consists of a header and blocks. It is written only once, and its name ends with a hash of its content.
-//   - A block is the smallest part of an object that is read. Each block has its own checksum.
+//   - A block is the smallest part of an object that is read. Each block has its own checksum, and may be compressed.
 //
-// Because of the hash in an object's name, a second write to the same name stores the same bytes. So no writer can
+// Because of the hash in an object's name, a second write to the same name stores the same content. So no writer can
 // destroy what another writer has stored. This also holds for a former master that has not yet noticed that it was
 // replaced.
 //

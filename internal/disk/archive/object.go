@@ -13,6 +13,7 @@ import (
 	"hash/crc32"
 	"strings"
 
+	"github.com/goddard-mq/goddard/internal/compression"
 	"github.com/goddard-mq/goddard/internal/text/dirname"
 )
 
@@ -30,14 +31,21 @@ import (
 //	| size   | CRC-32C | content, size bytes |
 //	+--------+---------+---------------------+
 //
-// The checksum covers size and content.
+// The checksum covers size and content. If the highest bit of the size is set, the content is a frame of package
+// compression, and the other bits are the size of that frame.
 const (
 	magic       = "GDAR"
-	version     = 1
+	versionAt   = 4
 	headerBytes = 8
 	blockHead   = 8
 
-	// MaxObject is the size of the largest object, bytes.
+	plainVersion = 1
+	// compressedVersion is the version of an object that has a compressed block. It belongs to data format 11.
+	compressedVersion = 2
+	// compressedBit makes a block look incomplete to a reader of plainVersion, which may read a block without the header.
+	compressedBit = 1 << 31
+
+	// MaxObject is the size of the largest object in bytes, before and after decompression.
 	MaxObject = 512 << 20
 )
 
@@ -57,6 +65,15 @@ const (
 	Ownership Kind = 'O' // who may change a directory, see OwnerName
 )
 
+// newestVersion returns the highest version of a kind. The other objects stay plain, because clusters of all versions
+// that share an archive must read them.
+func (k Kind) newestVersion() byte {
+	if k == Log || k == State || k == Topic {
+		return compressedVersion
+	}
+	return plainVersion
+}
+
 // Span is the place of a block in its object, with its head, in bytes.
 type Span struct {
 	Offset int64 `json:"offset"`
@@ -74,11 +91,16 @@ type Ref struct {
 func (r Ref) Folded() Ref { return Ref{dirname.Fold(r.Name), r.Size} }
 
 // Builder builds an object in memory.
-type Builder struct{ data []byte }
+type Builder struct {
+	// Compress makes Add compress the blocks that shrink. They can still be read one by one. Reset does not change it.
+	Compress bool
+
+	data []byte
+}
 
 // Reset begins an object. It keeps the memory of the last one.
 func (b *Builder) Reset(kind Kind) {
-	b.data = append(append(b.data[:0], magic...), version, byte(kind), 0, 0)
+	b.data = append(append(b.data[:0], magic...), plainVersion, byte(kind), 0, 0)
 }
 
 // Grow reserves memory for more bytes.
@@ -91,10 +113,37 @@ func (b *Builder) Grow(bytes int) {
 // Add appends a block.
 func (b *Builder) Add(content []byte) Span {
 	at := len(b.data)
-	b.data = binary.BigEndian.AppendUint32(b.data, uint32(len(content)))
-	b.data = binary.BigEndian.AppendUint32(b.data, checksum(b.data[at:], content))
-	b.data = append(b.data, content...)
+	b.data = appendBlock(b.data, content, b.Compress)
+	b.noteVersion(b.data[at:])
 	return Span{int64(at), int64(len(b.data) - at)}
+}
+
+// noteVersion raises the version of the object if one of its blocks needs that.
+func (b *Builder) noteVersion(block []byte) {
+	if isCompressed(block) {
+		b.data[versionAt] = compressedVersion
+	}
+}
+
+func isCompressed(block []byte) bool { return binary.BigEndian.Uint32(block)&compressedBit != 0 }
+
+// appendBlock appends a block. With compress, the content is compressed if it shrinks.
+func appendBlock(dst, content []byte, compress bool) []byte {
+	at, flags := len(dst), uint32(0)
+	dst = append(dst, make([]byte, blockHead)...)
+	if !compress {
+		dst = append(dst, content...)
+	} else if dst, compress = compression.Append(dst, content); compress {
+		flags = compressedBit
+	}
+	sealHead(dst[at:], dst[at+blockHead:], flags)
+	return dst
+}
+
+// sealHead writes the size and the checksum of a block.
+func sealHead(head, stored []byte, flags uint32) {
+	binary.BigEndian.PutUint32(head, uint32(len(stored))|flags)
+	binary.BigEndian.PutUint32(head[4:], checksum(head[:4], stored))
 }
 
 // Name returns the name that the object gets with a stem.
@@ -117,8 +166,10 @@ const hashDigits = 32
 
 func hashOf(data []byte) string {
 	sum := sha256.Sum256(data)
-	return hex.EncodeToString(sum[:hashDigits/2])
+	return hashText(sum[:])
 }
+
+func hashText(sum []byte) string { return hex.EncodeToString(sum[:hashDigits/2]) }
 
 // HasHash reports whether a name ends like that of an object.
 func HasHash(name string) bool {
@@ -129,36 +180,61 @@ func HasHash(name string) bool {
 // errNewer is the error for an object with a higher version.
 var errNewer = errors.New("a newer version of Goddard has written it: use that version or a later one")
 
-// decodeObject returns the contents of the blocks of an object, which alias data.
+// decodeObject returns the contents of the blocks of an object, which may alias data.
 func decodeObject(data []byte, kind Kind) (blocks [][]byte, err error) {
 	switch {
 	case len(data) < headerBytes || !bytes.HasPrefix(data, []byte(magic)):
 		return nil, errors.New("it does not begin like an object of an archive")
-	case data[4] > version:
+	case data[versionAt] > kind.newestVersion():
 		return nil, errNewer
 	case Kind(data[5]) != kind:
 		return nil, fmt.Errorf("it is of kind %q instead of %q", data[5], byte(kind))
 	}
-	for at := headerBytes; at < len(data); {
-		content, err := DecodeBlock(data[at:])
-		if err != nil {
-			return nil, fmt.Errorf("block at byte %d: %w", at, err)
-		}
-		blocks, at = append(blocks, content), at+blockHead+len(content)
+	if err := eachBlock(data, func(content []byte) { blocks = append(blocks, content) }); err != nil {
+		return nil, err
 	}
 	return blocks, nil
 }
 
-// DecodeBlock returns the content of the block at the start of data.
+// eachBlock calls use with the content of each block of an object.
+func eachBlock(data []byte, use func(content []byte)) error {
+	for at, left := headerBytes, MaxObject; at < len(data); {
+		content, size, err := decodeBlock(data[at:], left)
+		if err != nil {
+			return fmt.Errorf("block at byte %d: %w", at, err)
+		}
+		use(content)
+		at += size
+		left -= len(content)
+	}
+	return nil
+}
+
+// DecodeBlock returns the content of the block at the start of data. The content may alias data.
 func DecodeBlock(data []byte) ([]byte, error) {
-	if len(data) < blockHead || int64(binary.BigEndian.Uint32(data)) > int64(len(data)-blockHead) {
-		return nil, errors.New("it is incomplete")
+	content, _, err := decodeBlock(data, MaxObject)
+	return content, err
+}
+
+var errIncomplete = errors.New("it is incomplete")
+
+// decodeBlock also returns the size of the block in data. limit is the size of the largest decompressed content.
+func decodeBlock(data []byte, limit int) (content []byte, size int, err error) {
+	if len(data) < blockHead {
+		return nil, 0, errIncomplete
 	}
-	content := data[blockHead:][:binary.BigEndian.Uint32(data)]
+	stored := int(binary.BigEndian.Uint32(data) &^ compressedBit)
+	if stored > len(data)-blockHead {
+		return nil, 0, errIncomplete
+	}
+	content = data[blockHead:][:stored]
 	if checksum(data[:4], content) != binary.BigEndian.Uint32(data[4:]) {
-		return nil, errors.New("its checksum is wrong")
+		return nil, 0, errors.New("its checksum is wrong")
 	}
-	return content, nil
+	if isCompressed(data) {
+		content, err = compression.Decompress(content, limit)
+	}
+	return content, blockHead + stored, err
 }
 
 // Escape returns the name of a topic or broker group as one element of an object's name. All bytes but letters, digits, _ and - become ~XX.

@@ -125,7 +125,7 @@ func TestBackupHasTheSegments(t *testing.T) {
 		old := r.newUnreadQueue(5, 100)
 		r.outliveLog()
 		first, _ := b.create()
-		if g := first.Groups[0]; !first.Complete() || g.Format != dataformat.Full || len(g.Segments) != 1 {
+		if g := first.Groups[0]; !first.Complete() || g.StoreFormat != dataformat.Full || len(g.Segments) != 1 {
 			t.Fatalf("the backup has %+v", g)
 		}
 		if _, p := b.create(); p.Copied.Load() >= first.Groups[0].Segments[0].Size+first.Groups[0].State.Size {

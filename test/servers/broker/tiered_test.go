@@ -432,7 +432,9 @@ func testConsumersWaitForTieredStore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(damaged, bytes.Replace(content, []byte("    "), []byte("  ! "), 1), 0o600); err != nil {
+	flipped := slices.Clone(content)
+	flipped[40] ^= 1 // in the first block of records
+	if err := os.WriteFile(damaged, flipped, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	r = startWith(t, r.cfg, tiers.use)

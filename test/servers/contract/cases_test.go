@@ -218,6 +218,8 @@ var cases = []tableCase{{
 }, {
 	table: "journals of state files", stateless: "its task raises the data format, without which checkFiles would find no journal",
 }, {
+	table: "compression of tiered objects", stateless: "its record only raises the data format",
+}, {
 	table: "copies of tiered objects", stateless: "it only reports the objects that a mirror lacks",
 }, {
 	table: "ranges of queues", stateless: "it only compares the queues with those of the master",

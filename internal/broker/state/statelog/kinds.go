@@ -62,6 +62,8 @@ var (
 	Journals = declare(Kind{Name: "journals", Format: dataformat.Reversible})
 	// Compacted says that the group has a compacted topic.
 	Compacted = declare(Kind{Name: "compacted", Format: dataformat.Reversible})
+	// Compressed precedes the first compressed tiered object of a master.
+	Compressed = declare(Kind{Name: "compressed", Format: dataformat.V11, FreesSpace: true})
 	// Move precedes moved messages. A broker that does not know moves would deliver a message and its copy.
 	Move = declare(Kind{Name: "move", Format: dataformat.Reversible, Replayed: true})
 	// Upgrade has the format to which the upgrade is finished.

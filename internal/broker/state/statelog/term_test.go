@@ -130,7 +130,7 @@ func TestFormatsOfRecords(t *testing.T) {
 		dataformat.Reversible: "pop tier move journals cutover compacted",
 		dataformat.Full:       "upgrade subgroup purge rollouts segments",
 		dataformat.V10:        "coordinatedGroups offsetNotes",
-		dataformat.Current:    "unknown pop-unknown members",
+		dataformat.Current:    "compressed unknown pop-unknown members",
 	} {
 		for name := range strings.SplitSeq(names, " ") {
 			if got := FormatOf([]byte(name + "\n{}")); got != want {

@@ -23,7 +23,7 @@
 // # Uploading
 //
 // Messages are uploaded to the archive in these steps:
-//  1. The master builds an object from the messages in its log.
+//  1. The master builds an object from the messages in its log. It compresses the blocks if the group has data format 11.
 //  2. The master uploads the object to the archive, and reads it back.
 //  3. The master appends a record to its log that announces the new object.
 //  4. When that record is committed, the master and each replica add the object to their catalog.

@@ -44,8 +44,12 @@ func download[T any](ctx context.Context, t *Tier, o *object, at archive.Span, d
 // index returns the index of an object.
 func (t *Tier) index(ctx context.Context, o *object, w waiters) (*index, error) {
 	x, err := t.cache.get(ctx, itemKey{o, o.Index.Offset}, w, func(ctx context.Context) (any, int, error) {
-		x, err := download(ctx, t, o, o.Index, decodeIndex)
-		return x, int(o.Index.Size), err
+		size := 0 // The span has only the compressed size.
+		x, err := download(ctx, t, o, o.Index, func(content []byte) (*index, error) {
+			size = len(content)
+			return decodeIndex(content)
+		})
+		return x, size, err
 	})
 	if err != nil {
 		return nil, err

@@ -22,7 +22,7 @@ type (
 	run   = recordblocks.Run
 )
 
-// blockBytes is about the size of a block of records. A consumer downloads whole blocks.
+// blockBytes is about the size of a block of records before compression. A consumer downloads whole blocks.
 const blockBytes = 512 << 10
 
 func decodeIndex(b []byte) (*index, error) {
@@ -84,7 +84,7 @@ func (b *builder) add(queueID int32, record []byte, r *message.Record) {
 	b.bytes += int64(len(record))
 }
 
-// size returns about the size of the object so far.
+// size returns about the size of the object so far, before compression.
 func (b *builder) size() int64 { return b.bytes + b.BucketBytes() }
 
 func (b *builder) close(q *openBlock) {

@@ -29,6 +29,7 @@ func TestLargeObjectsAreReadWithLimitedMemory(t *testing.T) {
 	place, total := archive.TierDir("g", "0123456789"), int64(0)
 	for number := range int64(objects) {
 		b.reset()
+		b.Out.Compress = number > 0
 		for offset := number * perObject; offset < (number+1)*perObject; offset++ {
 			record, r := testRecord(offset, 400)
 			b.add(0, record, r)

@@ -53,6 +53,8 @@ type uploader struct {
 	builder builder
 	built   time.Time // when builder was used last
 	swept   time.Time
+
+	compression compressionGate
 }
 
 const (
@@ -180,6 +182,7 @@ func (u *uploader) upload(ctx context.Context, name string, bytes int64) (advanc
 	}
 	c, b, limit := u.catalog.Load(), &u.builder, u.d.Config().ObjectBytes
 	b.reset()
+	b.Out.Compress = u.compression.allows(u.d.Term)
 	b.Out.Grow(int(min(bytes, limit) + min(bytes, limit)/16))
 	u.built = time.Now()
 	ends, err := collect(u.s, c, name, b, limit)

@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+// Package compression is the codec with which servers compress blocks of data. Each block becomes one Zstandard frame
+// that states its size and has a checksum of its content. The caller records which blocks are compressed.
+//
+// The process has a few coders, whose number and memory are fixed. A call waits while all of them are in use.
+//
+// Another version of the encoder may produce other bytes from the same content. So never compare frames to learn whether
+// their contents are equal.
+//
+// The bodies that clients compress have RocketMQ's formats, and belong to package message.
+package compression
