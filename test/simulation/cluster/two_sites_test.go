@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -72,13 +73,16 @@ func (s *sites) use(site, other *server) {
 	s.connectOperator()
 }
 
-// fill sends messages of 4 KB with different keys, and gives uploads and retention some time.
+// fill sends messages of 4 KB that do not shrink, with different keys, and gives uploads and retention some time.
 func (s *sites) fill(name string, count int) {
 	p, err := client.NewProducer(s.clientOptions())
 	s.must(err)
 	defer func() { _ = p.Close() }()
+	random := rand.NewChaCha8([32]byte{})
 	for range count {
-		s.must(errOf(p.Send(s.ctx, &client.Message{Topic: name, Keys: []string{fmt.Sprint(time.Now().UnixNano())}, Body: make([]byte, 4000)})))
+		body := make([]byte, 4000)
+		_, _ = random.Read(body)
+		s.must(errOf(p.Send(s.ctx, &client.Message{Topic: name, Keys: []string{fmt.Sprint(time.Now().UnixNano())}, Body: body})))
 	}
 	s.sleep(6 * time.Second)
 }
