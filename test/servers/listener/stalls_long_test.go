@@ -73,15 +73,22 @@ func (c *busyCluster) state() *protocol.ClusterState {
 	return s
 }
 
-// impaired returns the causes of the findings about impaired servers.
-func (c *busyCluster) impaired() (causes []string) {
+// wantNamed checks that a finding names all faulty servers, and that no other server is impaired.
+func (c *busyCluster) wantNamed(faulty []*server) {
 	list, _ := c.status("")
+	named := false
 	for _, e := range list {
-		if e.Kind == findings.ServerImpaired {
-			causes = append(causes, e.Cause)
+		if e.Kind != findings.ServerImpaired && e.Kind != findings.LinkBroken {
+			continue
 		}
+		if !slices.ContainsFunc(faulty, func(s *server) bool { return strings.HasPrefix(e.Subject, s.Host+":") }) {
+			c.t.Errorf("a healthy server is blamed: %+v", e)
+		}
+		named = named || !slices.ContainsFunc(faulty, func(s *server) bool { return !strings.Contains(e.Cause, s.Host+":") })
 	}
-	return causes
+	if !named {
+		c.t.Errorf("the fault is at %s, but the findings are %+v", faulty[0].Host, list)
+	}
 }
 
 func TestSendsStopWaitingForALinkThatStalls(t *testing.T) {
@@ -118,10 +125,7 @@ func TestSendsStopWaitingForALinkThatStalls(t *testing.T) {
 			}
 			repair()
 			time.Sleep(3 * time.Second)
-			isNamed := func(s *server) bool { return strings.Contains(fmt.Sprint(c.impaired()), "The server "+s.Host+":") }
-			if causes := c.impaired(); len(causes) != 1 || !slices.ContainsFunc(faulty, isNamed) {
-				t.Errorf("the fault is at %s, but the findings are %q", faulty[0].Host, causes)
-			}
+			c.wantNamed(faulty)
 		})
 	}
 }
@@ -150,7 +154,8 @@ func testDistanceAndRestartsAreNoStalls(t *testing.T) {
 		s.Stop()
 		s = c.StartOn(s.Machine, s.Args...)
 		time.Sleep(10 * time.Second)
-		if list, _ := c.status(""); slices.ContainsFunc(list, findings.Episode.NeedsPerson) || len(c.impaired()) > 0 {
+		isAlarm := func(e findings.Episode) bool { return e.NeedsPerson() || e.Kind == findings.ServerImpaired }
+		if list, _ := c.status(""); slices.ContainsFunc(list, isAlarm) {
 			t.Fatalf("after %d restarts: %+v", restarts+1, list)
 		}
 	}
