@@ -78,9 +78,23 @@ func (qs *queries) clusterStateLocked(now time.Time) *protocol.ClusterState {
 				Move:   moveOn(placed, r.Server),
 			})
 		}
+		for _, server := range g.unstarted(placed) {
+			group.Unstarted = append(group.Unstarted, cmp.Or(addrs[server], server))
+		}
 		s.Groups = append(s.Groups, group)
 	}
 	return s
+}
+
+// unstarted returns the servers that should run a broker of the group now and later, but have none. placed may be nil.
+func (g *Group) unstarted(placed *PlacedGroup) []string {
+	if placed == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(placed.Hosts), func(server string) bool {
+		return !slices.Contains(placed.Target, server) ||
+			slices.ContainsFunc(g.Replicas, func(r *Replica) bool { return r.Server == server })
+	})
 }
 
 // successorOf returns the newest broker that has taken the place of one whose disk was replaced, or nil.

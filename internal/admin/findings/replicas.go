@@ -3,8 +3,8 @@
 
 package findings
 
-// This file starts from the replicas that should exist: those that the controllers list, or else the slaves that are
-// registered. In a mirror, each server should have a copy of each group.
+// This file starts from the replicas that should exist: those that the controllers list or have placed, or else the slaves
+// that are registered or that their master has lost. In a mirror, each server should have a copy of each group.
 
 import (
 	"cmp"
@@ -36,7 +36,11 @@ func (j *judgement) replicas() {
 		}
 	}
 	for _, r := range j.Replicas {
-		if !elected[r.Name] && !r.Master {
+		switch {
+		case elected[r.Name]:
+		case r.Master:
+			j.departedSlaves(&r)
+		default:
 			j.registeredSlave(&r)
 		}
 	}
@@ -99,6 +103,35 @@ func (j *judgement) electedReplicas(g *protocol.GroupState) {
 			why = protocol.Say("The link between their servers is broken.")
 		}
 		j.notCopying(g.Name, b.Addr, master.Addr, why).grace = grace
+	}
+	for _, server := range g.Unstarted {
+		if j.Outage == nil || !slices.Contains(j.Outage.Down, server) {
+			cause := protocol.Say("The server %s has not started its replica of %s. Check its log.", server, g.Name)
+			j.add(NotCopying, Warning, OfCluster, server+","+g.Name, describeCluster, cause).grace = restartGrace
+		}
+	}
+}
+
+// departedSlaves adds the slaves that a master with a fixed role has lost, unless other findings cover them.
+func (j *judgement) departedSlaves(master *clusteradmin.Replication) {
+	registered, needed := 0, 0
+	for _, n := range j.Nodes {
+		if n.Addr == master.Addr {
+			needed = int(n.Number(protocol.NeededSlavesKey))
+		} else if n.Name == master.Name {
+			registered++
+		}
+	}
+	named := slices.ContainsFunc(j.Missing, func(b MissingBroker) bool { return b.Name == master.Name })
+	if named || len(master.Connections) < max(registered, needed) {
+		return
+	}
+	for _, slave := range master.Departed {
+		absence := time.Duration(slave.For) * time.Millisecond
+		cause := protocol.Say("The slave of %s at %s has been missing for %s. If you have removed it, this finding ends after a day.",
+			master.Name, slave.Host, protocol.Span(absence))
+		f := j.add(NotCopying, Warning, OfCluster, slave.Host+","+master.Name, describeCluster, cause)
+		f.Since, f.grace = time.Now().Add(-absence), restartGrace
 	}
 }
 

@@ -57,6 +57,19 @@ func TestEachReplicaThatDoesNotCopyIsAFinding(t *testing.T) {
 			addControllers(f).Runs = false
 			f.Nodes, f.Replicas = f.Nodes[:1], f.Replicas[:1]
 		}, []string{notCopying + " The controllers get no heartbeats"}},
+		"a slave that is down": {func(f *Facts) {
+			disconnect(f, "")
+			f.Replicas[0].Departed = []protocol.DepartedSlave{{Host: "mq2", For: 300_000}}
+			f.Nodes, f.Replicas = f.Nodes[:1], f.Replicas[:1]
+		}, []string{"replica_not_copying mq2,a: The slave of a at mq2 has been missing for 5m0s."}},
+		"a lost slave that is still registered": {func(f *Facts) {
+			disconnect(f, "")
+			f.Replicas[0].Departed = []protocol.DepartedSlave{{Host: "mq2"}}
+		}, []string{notCopying}},
+		"a replica that has never started": {func(f *Facts) {
+			addControllers(f)
+			f.State.Groups[0].Unstarted = []string{"mq3"}
+		}, []string{"replica_not_copying mq3,a: The server mq3 has not started its replica of a."}},
 		"a broken link": {func(f *Facts) {
 			disconnect(f, "")
 			addControllers(f)

@@ -58,6 +58,8 @@ type GroupState struct {
 	Epoch   int32         `json:"epoch"`   // 0: it has had no master yet
 	Brokers []BrokerState `json:"brokers"` // without those that a broker of the same server has replaced after the loss of a disk
 
+	// Unstarted lists the ServerState.Addr of each server that should run a broker of the group, but has never registered one.
+	Unstarted []string `json:"unstarted,omitempty"`
 	// Quorum is the number of in-sync replicas that a send waits for. It is 0 unless the master acknowledges by majority.
 	Quorum int `json:"quorum,omitempty"`
 	// Succession is set if no in-sync follower could replace the master without a loss.

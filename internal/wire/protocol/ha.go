@@ -11,9 +11,18 @@ type HAStatus struct {
 	Master       bool                 `json:"master"`
 	MasterLogEnd int64                `json:"masterCommitLogMaxOffset"`
 
+	// Departed lists the slaves that a Goddard master without controllers has lost within the last day.
+	Departed []DepartedSlave `json:"goddardDeparted,omitempty"`
+
 	// Only a Goddard master with controllers sets the remaining fields.
 	Acknowledges bool `json:"acknowledges,omitempty"` // It leads, and all replicas that must have a message respond.
 	Leased       bool `json:"leased,omitempty"`       // The leader of the controllers has just confirmed its role.
+}
+
+// DepartedSlave is a slave that has disconnected from its master, and in whose place none has connected.
+type DepartedSlave struct {
+	Host string `json:"host"`
+	For  int64  `json:"forMillis"`
 }
 
 // BrokerHAInfo is the header of the request EXCHANGE_BROKER_HA_INFO (906) and of its response.

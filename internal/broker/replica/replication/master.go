@@ -119,8 +119,9 @@ type Master struct {
 	// log is set by Serve.
 	log Source
 
-	// mu is held while followers or silent is changed.
-	mu vsync.Mutex
+	// mu is held while followers, silent or departed is changed.
+	mu       vsync.Mutex
+	departed departures
 	// silent lists the connections that have not sent a report yet. The oldest is first.
 	silent []net.Conn
 	// followers lists the connected followers. A change replaces the list, so readers need no lock.
@@ -301,6 +302,7 @@ func (m *Master) add(f *follower) {
 	})
 	list = append(list, f)
 	m.followers.Store(&list)
+	m.departed.arrived(f.host())
 	m.mu.Unlock()
 	m.report(f, f.reported.Load())
 }
@@ -310,6 +312,7 @@ func (m *Master) remove(f *follower) {
 	m.mu.Lock()
 	list := slices.Clone(*m.followers.Load())
 	if i := slices.Index(list, f); i >= 0 {
+		m.noteDepartureLocked(f, list[i+1:])
 		list = slices.Delete(list, i, i+1)
 		m.followers.Store(&list)
 		if m.o.Group != nil {

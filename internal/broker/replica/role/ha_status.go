@@ -4,6 +4,8 @@
 package role
 
 import (
+	"time"
+
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -45,6 +47,9 @@ func (r *Role) HAStatus() protocol.HAStatus {
 			status.InSyncSlaves++
 		}
 		status.Connections = append(status.Connections, c)
+	}
+	for _, d := range r.replicas.master.Departed() {
+		status.Departed = append(status.Departed, protocol.DepartedSlave{Host: d.Host, For: time.Since(d.At).Milliseconds()})
 	}
 	return status
 }
