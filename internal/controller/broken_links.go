@@ -43,7 +43,7 @@ func (c *Controller) LinkReport(serves bool) protocol.LinkReport {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	report := v.live.reach.Report(time.Now())
-	report.ServesAll = serves && report.Probes && len(v.missedMastersLocked()) == 0
+	report.ServesAll = serves && len(v.missedMastersLocked()) == 0
 	if v.isLeader {
 		var slow []string
 		for server := range v.live.verdict {

@@ -14,6 +14,8 @@
 //   - A link is broken if a running server has not reached another running server for several seconds.
 //   - A server is unreached while a broken link leads to it. Afterwards, it is on probation for some time.
 //
+// On overloaded machines, answers are late at random. So a server judges its links only while most of them work well.
+//
 // The probes go to the port of the controller. A firewall that blocks only the ports of brokers goes unnoticed here.
 //
 // The package uses neither a clock nor the network. Package controller decides what follows from a broken link.

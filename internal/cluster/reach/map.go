@@ -30,8 +30,7 @@ type Map struct {
 	servers []string // All servers of the cluster, as of the last Update.
 
 	peers  map[string]*peer
-	probed time.Time   // When the last probe ended.
-	timely []time.Time // When the recent rounds began in which any server answered in time.
+	probed time.Time // When the last probe ended.
 
 	failing map[Link]time.Time // Since when each link between running servers has failed.
 	broken  []Link
@@ -88,7 +87,7 @@ func (m *Map) failingLinks(now time.Time) (links []Link) {
 				continue
 			}
 			links = append(links, Link{from, to})
-			// The list of a server is missing if this server cannot ask for it, or if its release has none. A request
+			// The list of a server is missing if this server cannot ask for it, or if that one has none. A request
 			// needs both directions, so the way back probably fails, too.
 			if _, known := lists[to]; !known {
 				links = append(links, Link{to, from})
@@ -101,7 +100,10 @@ func (m *Map) failingLinks(now time.Time) (links []Link) {
 // lists returns the servers that each server does not reach, as far as that is known. It leaves out a server that
 // reaches nobody, because the fault is then at that server.
 func (m *Map) lists(now time.Time) map[string][]string {
-	lists := map[string][]string{m.self: m.ownUnreached(now)}
+	lists := map[string][]string{}
+	if own, known := m.ownUnreached(now); known {
+		lists[m.self] = own
+	}
 	for server, p := range m.peers {
 		if p.answers(now) && p.report.Probes {
 			lists[server] = slices.DeleteFunc(slices.Clone(p.unreached), func(other string) bool {

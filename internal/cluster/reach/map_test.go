@@ -4,6 +4,7 @@
 package reach
 
 import (
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -63,18 +64,16 @@ func (c *cluster) run(d time.Duration) {
 
 func (c *cluster) probeFrom(from string) {
 	for _, to := range c.servers {
-		if to != from && !c.lost(from, to) {
-			probe := Probe{Began: c.now, Ended: c.now, Answered: true}
-			if to != c.old {
-				probe.Report = c.maps[to].Report(c.now)
-			}
-			c.maps[from].Note(to, probe)
+		if to == from {
+			continue
 		}
-	}
-	for _, to := range c.servers {
-		if to != from && c.lost(from, to) {
-			c.maps[from].Note(to, Probe{Began: c.now, Ended: c.now.Add(time.Second)})
+		probe := Probe{Began: c.now, Ended: c.now, Answered: !c.lost(from, to)}
+		if !probe.Answered {
+			probe.Ended = c.now.Add(time.Second)
+		} else if to != c.old {
+			probe.Report = c.maps[to].Report(c.now)
 		}
+		c.maps[from].Note(to, probe)
 	}
 }
 
@@ -136,6 +135,18 @@ func TestOutagesOfAWholeServerBreakNoLink(t *testing.T) {
 		c.run(time.Minute)
 		if len(c.seen) > 0 {
 			t.Errorf("outages of %s have broken %v", down, c.seen)
+		}
+	}
+}
+
+func TestOverloadOfAllServersBreaksNoLink(t *testing.T) {
+	t.Parallel()
+	for _, share := range []float64{0.2, 0.4, 0.7} {
+		c, random := newCluster("abcdefgh"), rand.New(rand.NewPCG(1, 2))
+		c.lost = func(string, string) bool { return random.Float64() < share }
+		c.run(2 * time.Minute)
+		if len(c.seen) > 0 {
+			t.Errorf("with a share of %v of late probes, %v are broken", share, c.seen)
 		}
 	}
 }

@@ -18,13 +18,11 @@ const (
 	silence = 2500 * time.Millisecond
 	// lateAfter is the duration from which a probe counts as late. One lost packet does not take that long.
 	lateAfter = 500 * time.Millisecond
-	// sameRound is the longest time between the beginnings of two probes of one round.
-	sameRound = 100 * time.Millisecond
+	// steadyFor is how long most links of a server must have worked well before it judges the others.
+	steadyFor = 5 * time.Second
 	// A link flaps while it has had flapStalls stalls within flapWindow.
 	flapStalls = 3
 	flapWindow = 30 * time.Second
-	// roundMemory is longer than any probe takes.
-	roundMemory = 10 * time.Second
 )
 
 // Probe is the result of one request to another server.
@@ -40,14 +38,13 @@ type peer struct {
 	report    protocol.LinkReport
 	unreached []string              // The parsed report.Unreached.
 	timely    time.Time             // When the last probe began that was answered in time.
+	late      time.Time             // When the last late probe ended.
 	stalls    [flapStalls]time.Time // When the last stalls began, the oldest first.
 }
 
 func (p *peer) answers(now time.Time) bool { return p != nil && now.Sub(p.answered) <= silence }
 
-func (p *peer) reached(now time.Time) bool {
-	return p.answers(now) && now.Sub(p.stalls[0]) > flapWindow
-}
+func (p *peer) flaps(now time.Time) bool { return now.Sub(p.stalls[0]) <= flapWindow }
 
 // Note stores the result of a probe of another server.
 func (m *Map) Note(server string, probe Probe) {
@@ -64,52 +61,54 @@ func (m *Map) Note(server string, probe Probe) {
 	}
 	switch {
 	case probe.Ended.Sub(probe.Began) >= lateAfter:
-		m.noteLate(p, probe.Began)
+		p.noteLate(probe)
 	case probe.Answered:
-		m.noteTimely(p, probe.Began)
+		p.timely = probe.Began
 	}
 }
 
-// noteTimely stores that a probe was answered in time, which ends a stall.
-func (m *Map) noteTimely(p *peer, began time.Time) {
-	p.timely = began
-	if !m.wasTimely(began) {
-		m.timely = slices.DeleteFunc(m.timely, func(t time.Time) bool { return began.Sub(t) > roundMemory })
-		m.timely = append(m.timely, began)
-	}
-}
-
-// noteLate counts the stall that a late probe has met, unless an earlier probe has met the same one. If no probe of its
-// round was timely, the cause is probably a pause of this process, and not the link.
-func (m *Map) noteLate(p *peer, began time.Time) {
-	workedBefore := p.timely.After(p.stalls[flapStalls-1]) && began.After(p.timely)
-	if workedBefore && m.wasTimely(began) {
+// noteLate counts the stall that a late probe has met, unless an earlier probe has met the same one.
+func (p *peer) noteLate(probe Probe) {
+	p.late = probe.Ended
+	if p.timely.After(p.stalls[flapStalls-1]) && probe.Began.After(p.timely) {
 		copy(p.stalls[:], p.stalls[1:])
-		p.stalls[flapStalls-1] = began
+		p.stalls[flapStalls-1] = probe.Began
 	}
 }
 
-// wasTimely reports whether any server has answered in time in the round that began at the given time.
-func (m *Map) wasTimely(began time.Time) bool {
-	return slices.ContainsFunc(m.timely, func(t time.Time) bool { return t.Sub(began).Abs() <= sameRound })
+// steady reports whether at least half of the servers that answer have never been late within the given time. If not,
+// the cause is probably an overload of this machine or of all machines, and says nothing about any one link.
+func (m *Map) steady(now time.Time, within time.Duration) bool {
+	answering, late := 0, 0
+	for _, p := range m.peers {
+		if p.answers(now) {
+			answering++
+			if now.Sub(p.late) <= within {
+				late++
+			}
+		}
+	}
+	return 2*late <= answering
 }
 
 // Report returns what this server tells the others about its links. It sets the fields Probes and Unreached.
 func (m *Map) Report(now time.Time) protocol.LinkReport {
-	if len(m.servers) == 0 || now.Sub(m.probed) > silence {
-		return protocol.LinkReport{}
-	}
-	return protocol.LinkReport{Probes: true, Unreached: strings.Join(m.ownUnreached(now), ";")}
+	unreached, known := m.ownUnreached(now)
+	return protocol.LinkReport{Probes: known, Unreached: strings.Join(unreached, ";")}
 }
 
-// ownUnreached returns the servers that this server does not reach.
-func (m *Map) ownUnreached(now time.Time) (servers []string) {
+// ownUnreached returns the servers that this server does not reach. known is false if it cannot tell at present.
+func (m *Map) ownUnreached(now time.Time) (servers []string, known bool) {
+	if len(m.servers) == 0 || now.Sub(m.probed) > silence || !m.steady(now, steadyFor) {
+		return nil, false
+	}
+	stallsCount := m.steady(now, flapWindow)
 	for _, server := range m.servers {
-		if server != m.self && !m.peers[server].reached(now) {
+		if p := m.peers[server]; server != m.self && (!p.answers(now) || stallsCount && p.flaps(now)) {
 			servers = append(servers, server)
 		}
 	}
-	return servers
+	return servers, true
 }
 
 // AnotherServesAll reports whether another server has recently said that it serves clients, and reaches all masters.
