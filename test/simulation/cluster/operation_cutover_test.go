@@ -104,9 +104,16 @@ func (w *world) cutOver(rng *rand.Rand, disturbed bool) {
 	w.must(attempt(patience, (*clusteradmin.Cutover).Run))
 	ended := time.Now().Add(2 * time.Second)
 	w.sleep(6 * time.Second)
+	var firstFailed time.Time
 	w.model.each(func(m *message) {
 		if m.sent.After(began) && m.sent.Before(ended) && m.acked.IsZero() && !m.oldRoute { // clients have to refresh routes within --settle
-			w.failf("the cut-over has made the send of %s fail", m)
+			if firstFailed.IsZero() {
+				firstFailed = m.sent
+			}
+			// replication.md: a promoted mirror begins with one replica, which is no majority.
+			if !w.has("majority") || m.sent.Sub(firstFailed).Abs() > time.Second {
+				w.failf("the cut-over has made the send of %s fail", m)
+			}
 		}
 	})
 }
