@@ -27,6 +27,9 @@ var _ = register(
 	},
 	// Only the feature majority turns it on. The replicas of the far server then lack the newest messages.
 	feature{name: "far-server", fits: clustered, start: func(w *world, rng *rand.Rand) {
+		if w.has("impaired-server") { // Its time limit is for one bad server beside two good ones.
+			return
+		}
 		far := pick(rng, w.servers())
 		// The delay begins with the clients, because other features expect to create their topics in little time.
 		slow := sync.OnceFunc(func() { w.network.Slow(virtual.Around(far.Host), virtual.Link{Delay: farDelay}) })
