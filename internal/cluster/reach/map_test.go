@@ -170,6 +170,26 @@ func TestFlappingLinkIsBrokenWithoutABreak(t *testing.T) {
 	}
 }
 
+func TestStallCountsOnceInAnyOrderOfItsProbes(t *testing.T) {
+	t.Parallel()
+	// Each stall holds back three probes, which began at these seconds. Only the last one is still in time.
+	for _, order := range [][]int{{1, 2, 3}, {3, 2, 1}, {1, 3, 2}, {3, 1, 2}} {
+		m, start := New("a"), time.Unix(1000, 0)
+		for stalls := 1; stalls <= flapStalls; stalls++ {
+			m.Note("b", Probe{Began: start, Ended: start, Answered: true})
+			repaired := start.Add(3100 * time.Millisecond)
+			for _, second := range order {
+				began := start.Add(time.Duration(second) * time.Second)
+				m.Note("b", Probe{Began: began, Ended: repaired, Answered: true})
+			}
+			if got, want := m.peers["b"].flaps(repaired), stalls == flapStalls; got != want {
+				t.Errorf("order %v: after %d stalls, flaps is %t", order, stalls, got)
+			}
+			start = start.Add(5 * time.Second)
+		}
+	}
+}
+
 func TestProbationGrowsWithEachBreak(t *testing.T) {
 	t.Parallel()
 	c := newCluster("abc")

@@ -37,12 +37,15 @@ type peer struct {
 	answered  time.Time
 	report    protocol.LinkReport
 	unreached []string              // The parsed report.Unreached.
-	timely    time.Time             // When the last probe began that was answered in time.
+	resumed   time.Time             // When the first probe after the last stall began that was answered in time.
 	late      time.Time             // When the last late probe ended.
 	stalls    [flapStalls]time.Time // When the last stalls began, the oldest first.
 }
 
 func (p *peer) answers(now time.Time) bool { return p != nil && now.Sub(p.answered) <= silence }
+
+// hasResumed reports whether a probe that began after the last stall was answered in time.
+func (p *peer) hasResumed() bool { return p.resumed.After(p.stalls[flapStalls-1]) }
 
 func (p *peer) flaps(now time.Time) bool { return now.Sub(p.stalls[0]) <= flapWindow }
 
@@ -62,15 +65,16 @@ func (m *Map) Note(server string, probe Probe) {
 	switch {
 	case probe.Ended.Sub(probe.Began) >= lateAfter:
 		p.noteLate(probe)
-	case probe.Answered:
-		p.timely = probe.Began
+	case probe.Answered && !p.hasResumed():
+		p.resumed = probe.Began
 	}
 }
 
-// noteLate counts the stall that a late probe has met, unless an earlier probe has met the same one.
+// noteLate counts the stall that a late probe has met, unless an earlier probe has met the same one. When a link works
+// again, the probes that have waited for it end together, so a late probe may be noted after a newer one that was timely.
 func (p *peer) noteLate(probe Probe) {
 	p.late = probe.Ended
-	if p.timely.After(p.stalls[flapStalls-1]) && probe.Began.After(p.timely) {
+	if p.hasResumed() && probe.Began.After(p.resumed) {
 		copy(p.stalls[:], p.stalls[1:])
 		p.stalls[flapStalls-1] = probe.Began
 	}
