@@ -49,6 +49,8 @@ type needs struct {
 	roles *roles
 	// used has the stored name of each topic whose route the client has asked for, or to which it has sent.
 	used map[clientTopic]string
+	// bytes is the estimated memory of used. Its first freeBytes are not counted in the memory budget.
+	bytes int
 	// asksRoutes is true if this connection is also the client's way to a name server. Only then is used complete.
 	asksRoutes bool
 	// usesAll is true if the client has listed the brokers, or has too many topics.
@@ -170,7 +172,9 @@ func (s *session) noteTopicLocked(req *remoting.Command, field string) {
 		n.used = map[clientTopic]string{}
 	}
 	n.used[clientTopic{string(own), string(name)}] = stored
-	s.conn.Account().Charge(topicBytes + len(own) + len(name) + len(stored))
+	charged := max(n.bytes-freeBytes, 0)
+	n.bytes += topicBytes + len(own) + len(name) + len(stored)
+	s.conn.Account().Charge(max(n.bytes-freeBytes, 0) - charged)
 }
 
 // neededGroups returns the groups at which the client must be a member now.

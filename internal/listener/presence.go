@@ -29,7 +29,7 @@ const (
 	// presenceTime is how long a heartbeat is repeated. Clients send one every 30 s, and a client that has stopped must not become a member again.
 	presenceTime = time.Minute
 	maxPresence  = 64 // requests
-	// freeBytes of a presence are not counted in the memory budget. They belong to the cost of a connection.
+	// freeBytes of a presence, and of a list of topics, are not counted in the memory budget. They belong to the cost of a connection.
 	freeBytes = 4 << 10
 )
 
