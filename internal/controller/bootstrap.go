@@ -239,8 +239,9 @@ func (j *joiner) create(others []protocol.ControllerJoinResponse) error {
 	id := j.view.id
 	j.storage.cluster = crand.Text()
 	s := &State{
-		ID: j.storage.cluster, Cluster: j.cfg.Cluster, DefaultGroup: j.cfg.Group, GroupCount: j.cfg.Groups,
-		Nodes: []Node{{ID: id, Addr: j.view.addr, NameServer: j.cfg.NameServer}},
+		ID: j.storage.cluster, Cluster: j.cfg.Cluster, DefaultGroup: j.cfg.Group,
+		GroupCount: min(j.cfg.Groups, MaxGroups), // Only a placement can have more groups.
+		Nodes:      []Node{{ID: id, Addr: j.view.addr, NameServer: j.cfg.NameServer}},
 	}
 	if j.cfg.HasData {
 		s.addGroup(j.cfg.Cluster, j.cfg.Group).Origin = nodeName(id)

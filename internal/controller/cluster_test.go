@@ -126,6 +126,23 @@ func testUnlistedServersCreateNoCluster(t *testing.T) {
 	})
 }
 
+// With --replicas, --groups may be higher than the number of groups that every server can run.
+func TestServersJoinAClusterWithManyGroups(t *testing.T) {
+	virtual.Test(t, testServersJoinAClusterWithManyGroups)
+}
+
+func testServersJoinAClusterWithManyGroups(t *testing.T) {
+	servers := startCluster(t, 3, func(c *controller.Config) {
+		c.Replicas = 3
+		c.Groups = controller.MaxGroups + 1
+		c.PlacedGroups = c.Groups
+	})
+	c := newClient(t)
+	testrun.Eventually(t, "each server has the state of the cluster, which lists all three", func() bool {
+		return !slices.ContainsFunc(servers, func(s *server) bool { return strings.Count(c.metadata(s).Peers, ";") != 3 })
+	})
+}
+
 // Of two controllers, only one can elect masters. When it has ended, the other one logs what to do.
 func TestOnlyVoterEnds(t *testing.T) { virtual.Test(t, testOnlyVoterEnds) }
 
