@@ -47,6 +47,8 @@
 //     reserved memory is released.
 //   - If one of three servers works badly, for example because its disk is slow, sends and deliveries are normal again
 //     within 15 s. The check is in service_test.go.
+//   - In three racks, 15 s after a link between two servers has gone bad, sends succeed through each server that passes
+//     /servingz, there is such a server, and 'goddard status' names the link. The check is in service_links_test.go.
 //   - With three replicas, a flipped bit in any file of one server changes nothing for clients. The check is in
 //     fault_flip_test.go.
 //   - After the repair, 'goddard status' needs no person, and no story of a message claims a success that has not

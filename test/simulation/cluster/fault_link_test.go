@@ -17,33 +17,41 @@ import (
 type linkFault struct {
 	name  string
 	begin func(network *virtual.Site, from, to string) (repair func())
+	// probedIn is the time in which the servers find the fault on a link that carries no replication. It is 0 if their
+	// probes, of which there is one a second, can miss it.
+	probedIn time.Duration
 }
 
 var (
 	cutLink = linkFault{"is cut", func(network *virtual.Site, from, to string) func() {
 		return network.Cut(virtual.Between(from, to))
-	}}
+	}, recoveryTime}
 	oneWayLink = linkFault{"is cut in that direction", func(network *virtual.Site, from, to string) func() {
 		return network.Cut(func(sender, receiver string) bool { return sender == from && receiver == to })
-	}}
-	slowFlapping = flapping(2*time.Second, 3*time.Second)
-	fastFlapping = flapping(700*time.Millisecond, 1300*time.Millisecond)
+	}, recoveryTime}
+	slowFlapping = flapping(2*time.Second, 3*time.Second, 20*time.Second)
+	fastFlapping = flapping(700*time.Millisecond, 1300*time.Millisecond, 0)
 	lightLoss    = losing(5)
 	heavyLoss    = losing(15)
 )
 
-func flapping(down, up time.Duration) linkFault {
-	name := fmt.Sprintf("is down for %s of every %s", down, down+up)
-	return linkFault{name, func(network *virtual.Site, from, to string) func() {
-		return network.Flap(virtual.Between(from, to), down, up)
-	}}
+func flapping(down, up, probedIn time.Duration) linkFault {
+	return linkFault{
+		name: fmt.Sprintf("is down for %s of every %s", down, down+up),
+		begin: func(network *virtual.Site, from, to string) func() {
+			return network.Flap(virtual.Between(from, to), down, up)
+		},
+		probedIn: probedIn,
+	}
 }
 
 func losing(percent float64) linkFault {
-	name := fmt.Sprintf("loses %g %% of its packets", percent)
-	return linkFault{name, func(network *virtual.Site, from, to string) func() {
-		return network.Slow(virtual.Between(from, to), virtual.Link{Loss: percent / 100})
-	}}
+	return linkFault{
+		name: fmt.Sprintf("loses %g %% of its packets", percent),
+		begin: func(network *virtual.Site, from, to string) func() {
+			return network.Slow(virtual.Between(from, to), virtual.Link{Loss: percent / 100})
+		},
+	}
 }
 
 var _ = register(

@@ -62,7 +62,7 @@ var fixedRuns = []struct {
 	{1, "three-groups,kafka-steady,kill,restart,elect"},
 	{1, "one-replica,kafka-steady,restart"},
 	{1, "single,drill,normal,transactions,http-consumers"},
-	{1, "three-racks,normal,pop,partial-partition,flapping-link,packet-loss,lost-rack"},
+	{1, "three-racks,normal,listener,partial-partition,flapping-link,packet-loss,lost-rack,bad-link"},
 	{1046, "three-groups,definitions,ordered,pop,restart,settings,timed,users"},                                    // a new master restarts at once
 	{2054, "one-group,by-key,dedup,definitions,full-disk,kill,normal,pop,scheduled-backup,stale-file,timed,users"}, // a deletion meets a full disk
 }

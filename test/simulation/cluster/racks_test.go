@@ -17,7 +17,7 @@ var withRacks = []string{
 	"normal", "pop", "ordered", "idle", "dedup", "merged", "timed", "transactions", "grpc", "http", "listener",
 	"latency", "async-flush", "two-copies", "elect", "majority", "far-server",
 	"kill", "restart", "power-loss", "crash-point", "lost-disk", "cut", "one-way-cut",
-	"partial-partition", "flapping-link", "packet-loss", "lost-rack",
+	"partial-partition", "flapping-link", "packet-loss", "lost-rack", "bad-link",
 }
 
 var _ = register(feature{name: "lost-rack", share: 0.5, fits: racked, fault: loseRack})
