@@ -31,7 +31,7 @@ func TestServiceWithOneBadLink(t *testing.T) {
 		"leader":   (*world).linkOfLeader,
 		"rack":     (*world).linkInRack,
 	}
-	short := []string{"cut/replicas", "one-way/leader", "slow-flapping/replicas"}
+	short := []string{"cut/leader", "slow-flapping/replicas"}
 	for faultName, fault := range faults {
 		for linkName, link := range links {
 			name := faultName + "/" + linkName
