@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -26,6 +27,7 @@ const (
 	refusedRetry      = 50 * time.Millisecond  // longest pause while the port of the name server refuses connections
 	dialRetry         = 500 * time.Millisecond // longest pause while it cannot be reached
 	unregisterTimeout = 300 * time.Millisecond
+	lastAnswerTimeout = time.Second // how long a stop waits for a registration that is on its way
 	minPeriod         = 10 * time.Second
 	maxPeriod         = time.Minute
 )
@@ -236,7 +238,7 @@ func (r *Registrar) keepRegistered(ctx context.Context, n *nameServer) {
 		conn, err := r.Client.Conn(ctx, n.addr)
 		longest := dialRetry
 		if err == nil {
-			longest, err = maxRetry, r.register(ctx, n, conn, u)
+			longest, err = maxRetry, r.registerToTheEnd(ctx, n, conn, u)
 		}
 		n.unanswered = errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
 		r.finish(ctx, n, u, err)
@@ -253,6 +255,21 @@ func (r *Registrar) keepRegistered(ctx context.Context, n *nameServer) {
 		retry = firstRetry
 		r.pause(ctx, n, r.Config().UsedPeriod(), n.wake, conn.Done())
 	}
+}
+
+// registerToTheEnd is like register, but outlasts ctx for a moment if the name server has answered so far. Without the
+// answer, unregister would have to close the connection, which interrupts the routes of the brokers that share it.
+func (r *Registrar) registerToTheEnd(ctx context.Context, n *nameServer, conn *remoting.Conn, u update) error {
+	if n.unanswered {
+		return r.register(ctx, n, conn, u)
+	}
+	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() {
+		sleep.For(longer, lastAnswerTimeout)
+		cancel()
+	})()
+	return r.register(longer, n, conn, u)
 }
 
 // pause blocks until the next registration is due: after the period, when wake reports a change, or when the name server

@@ -21,23 +21,30 @@ import (
 // selectiveServer is a name server that answers all requests except those with one code.
 type selectiveServer struct {
 	ignored      int32
+	delay        time.Duration // of the answer to a registration
 	unregistered atomic.Bool
 }
 
 func (s *selectiveServer) ServeCommand(x *remoting.Exchange) {
 	if x.Request.Code != s.ignored {
 		s.unregistered.Store(x.Request.Code == protocol.UnregisterBroker)
-		x.ReplyTo().Send(&remoting.Command{})
+		to := x.ReplyTo()
+		if x.Request.Code == protocol.RegisterBroker {
+			time.AfterFunc(s.delay, func() { to.Send(&remoting.Command{}) })
+			return
+		}
+		to.Send(&remoting.Command{})
 	}
 }
 
 // Other brokers use the connection, too. It stays open only if the name server has surely removed the stopped broker.
 func TestStoppedBrokerLeavesNoRegistrationBehind(t *testing.T) {
 	t.Parallel()
-	for name, ignored := range map[string]int32{
-		"all is answered":                0,
-		"a registration is on its way":   protocol.RegisterBroker,
-		"the unregistration is too slow": protocol.UnregisterBroker,
+	for name, server := range map[string]*selectiveServer{
+		"all is answered":                {},
+		"an answer comes after the stop": {delay: 1500 * time.Millisecond},
+		"a registration is on its way":   {ignored: protocol.RegisterBroker},
+		"the unregistration is too slow": {ignored: protocol.UnregisterBroker},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -50,7 +57,6 @@ func TestStoppedBrokerLeavesNoRegistrationBehind(t *testing.T) {
 					t.Fatal(err)
 				}
 				defer topics.Close()
-				server := &selectiveServer{ignored: ignored}
 				client := remoting.NewClient(nil, func(ctx context.Context, _ string) (net.Conn, error) {
 					near, far := net.Pipe()
 					peer := remoting.NewClient(server, func(context.Context, string) (net.Conn, error) { return far, nil }, remoting.DefaultConfig())
@@ -68,7 +74,7 @@ func TestStoppedBrokerLeavesNoRegistrationBehind(t *testing.T) {
 				if err := r.Run(t.Context()); err != nil {
 					t.Fatal(err)
 				}
-				clean := ignored == 0
+				clean := server.ignored == 0
 				if open := client.Current("n") != nil; open != clean || server.unregistered.Load() != clean {
 					t.Errorf("the connection is open: %t, the broker has unregistered: %t", open, server.unregistered.Load())
 				}
