@@ -37,6 +37,7 @@ type Site struct {
 type Server struct {
 	*virtual.Machine
 	Args []string // is the command line, with which StartOn can start the server again
+	Data string   // is the data directory, unless Args has another one; each start gets a new one
 	Stop func()   // is SIGTERM, and returns when the process has ended
 
 	mu     sync.Mutex
@@ -91,8 +92,8 @@ func (s *Site) StartOn(m *virtual.Machine, args ...string) *Server {
 		env.Network = editedNetwork{Network: env.Network, host: m.Host, edit: s.Edit}
 	}
 	ctx, cancel := context.WithCancel(cli.WithEnv(context.Background(), env))
-	server := &Server{Machine: m, Args: args}
-	args = slices.Concat(args[:1], []string{"--listen", m.Host, "--auth=off", "--data", s.t.TempDir(), "--log-level", "warn"}, args[1:])
+	server := &Server{Machine: m, Args: args, Data: s.t.TempDir()}
+	args = slices.Concat(args[:1], []string{"--listen", m.Host, "--auth=off", "--data", server.Data, "--log-level", "warn"}, args[1:])
 	exited := make(chan struct{})
 	go func() {
 		defer close(exited)

@@ -21,7 +21,7 @@ import (
 // partition had 2 records then, and has 6 now. So a position of 4 looks like one from a lost tail.
 func afterRestart(t *testing.T) (*site, wire, seat) {
 	s := newSite(t)
-	s.StartCluster(3, slices.Concat(serverArgs, []string{"--replicas", "1", "--data", t.TempDir()})...)
+	s.StartCluster(3, slices.Concat(serverArgs, []string{"--replicas", "1"})...)
 	s.run("topic create orders -q 1")
 	s.fill("orders", 1, 0, 2)
 	described := ask[*kmsg.MetadataResponse](s.dial(0), &kmsg.MetadataRequest{Version: 8})
@@ -34,7 +34,7 @@ func afterRestart(t *testing.T) (*site, wire, seat) {
 	w.commit(nil, m, "orders", "", 1)
 	old := s.Servers[i]
 	old.Kill()
-	restarted := s.StartOn(old.Machine, old.Args...)
+	restarted := s.StartOn(old.Machine, append(old.Args, "--data", old.Data)...)
 	s.await("the server is ready again", func() bool { return restarted.Printed(":9092") })
 	s.fill("orders", 1, 2, 6)
 	time.Sleep(6 * time.Second) // The coordinator renews the roster.
