@@ -77,9 +77,14 @@ func (s *ClusterState) voters() (addrs []string) {
 
 // IsDown reports whether neither this program nor the controllers hear of a server.
 func (s *ClusterState) IsDown(server string) bool {
-	return !s.Responding[server] && !slices.ContainsFunc(s.Groups, func(g protocol.GroupState) bool {
+	return !s.Responding[server] && !s.HasBrokenLink(server) && !slices.ContainsFunc(s.Groups, func(g protocol.GroupState) bool {
 		return slices.ContainsFunc(g.Brokers, func(b protocol.BrokerState) bool { return b.Server == server && b.Runs })
 	})
+}
+
+// HasBrokenLink reports whether a server is at an end of a broken link. Such a server runs, even if this program misses it.
+func (s *ClusterState) HasBrokenLink(server string) bool {
+	return slices.ContainsFunc(s.BrokenLinks, func(l protocol.BrokenLink) bool { return l.From == server || l.To == server })
 }
 
 // WithOtherKey returns the addresses of the servers that have another cluster key, and of their brokers.

@@ -222,6 +222,25 @@ func (f *Facts) brokenPairs() (pairs []pair) {
 	return slices.Compact(pairs)
 }
 
+// isAtBrokenLink reports whether a broker is on a server at an end of a broken link. The observer may be at the other end, so
+// only the controllers know whether that broker runs.
+func (f *Facts) isAtBrokenLink(addr string) bool {
+	return f.State != nil && slices.ContainsFunc(f.State.Groups, func(g protocol.GroupState) bool {
+		return slices.ContainsFunc(g.Brokers, func(b protocol.BrokerState) bool {
+			return b.Addr == addr && f.State.HasBrokenLink(b.Server)
+		})
+	})
+}
+
+// hasMasterAtBrokenLink reports whether the master of a group runs on a server at an end of a broken link.
+func (f *Facts) hasMasterAtBrokenLink(group string) bool {
+	return f.State != nil && slices.ContainsFunc(f.State.Groups, func(g protocol.GroupState) bool {
+		return g.Name == group && slices.ContainsFunc(g.Brokers, func(b protocol.BrokerState) bool {
+			return b.Master && b.Runs && f.State.HasBrokenLink(b.Server)
+		})
+	})
+}
+
 // brokenLinks adds the pairs of servers that run, but do not reach each other. The controllers list a link only after several
 // seconds, and never for a restart, so the finding has no grace.
 func (j *judgement) brokenLinks() {

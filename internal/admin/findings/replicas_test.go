@@ -121,3 +121,54 @@ func TestEachReplicaThatDoesNotCopyIsAFinding(t *testing.T) {
 		}
 	}
 }
+
+func TestBrokerBehindABrokenLinkIsNotDown(t *testing.T) {
+	t.Parallel()
+	silence := func(f *Facts, i int) {
+		f.Nodes[i].Table = nil
+		f.Replicas = slices.Delete(f.Replicas, i, i+1)
+	}
+	unregister := func(f *Facts, i int) {
+		f.Missing = []MissingBroker{{Node: f.Nodes[i].Node, NoMaster: i == 0}}
+		silence(f, i)
+		f.Nodes = slices.Delete(f.Nodes, i, i+1)
+	}
+	for situation, row := range map[string]struct {
+		cutOff string // The observer mq3 does not reach this server.
+		change func(*Facts)
+		want   []Kind // These are the findings besides the link.
+	}{
+		"a silent slave":   {"mq2", func(f *Facts) { silence(f, 1) }, nil},
+		"a silent master":  {"mq1", func(f *Facts) { silence(f, 0) }, nil},
+		"a missing slave":  {"mq2", func(f *Facts) { unregister(f, 1) }, nil},
+		"a missing master": {"mq1", func(f *Facts) { unregister(f, 0); f.Masterless = []string{"a"} }, nil},
+		"a slave that the controllers miss, too": {"mq2", func(f *Facts) {
+			disconnect(f, "")
+			silence(f, 1)
+			f.State.Groups[0].Brokers[1].Runs = false
+		}, []Kind{NotCopying}},
+		"a master that the controllers miss, too": {"mq1", func(f *Facts) {
+			silence(f, 0)
+			f.State.Groups[0].Brokers[0].Runs = false
+		}, []Kind{NoMaster}},
+		"a silent slave on another server": {"mq1", func(f *Facts) { silence(f, 1) }, []Kind{ServerDown}},
+	} {
+		f := masterAndSlave()
+		addControllers(f).InSync = true
+		f.State.Servers = []protocol.ServerState{{Addr: "mq1"}, {Addr: "mq2"}, {Addr: "mq3"}}
+		f.State.Responding = map[string]bool{"mq1": true, "mq2": true, "mq3": true}
+		f.State.Responding[row.cutOff] = false
+		f.State.BrokenLinks = []protocol.BrokenLink{{From: "mq3", To: row.cutOff}}
+		row.change(f)
+		f.Outage = f.State.Outage()
+		var got []Kind
+		for _, found := range Judge(f) {
+			got = append(got, found.Kind)
+		}
+		want := append(row.want, LinkBroken)
+		slices.Sort(got)
+		if slices.Sort(want); !slices.Equal(got, want) {
+			t.Errorf("%s: got %v, want %v", situation, got, want)
+		}
+	}
+}

@@ -142,9 +142,9 @@ func (j *judgement) missingBrokers() {
 		title := titleOf(b.Node)
 		var f *Finding
 		switch {
-		case j.explained(b.Name, b.Addr):
+		case j.explained(b.Name, b.Addr), j.isAtBrokenLink(b.Addr):
 			continue
-		case b.NoMaster:
+		case b.NoMaster && !j.hasMasterAtBrokenLink(b.Name):
 			f = j.add(NoMaster, Error, OfCluster, b.Name, describeCluster,
 				protocol.Say("Broker %s at %s has been missing for %s, and its group has no master that responds.", title, b.Addr, protocol.Since(b.Seen)))
 		default:
@@ -154,7 +154,7 @@ func (j *judgement) missingBrokers() {
 		f.Since, f.grace = b.Seen, restartGrace
 	}
 	for _, name := range slices.Concat(j.Masterless, j.Absent) {
-		if j.Mirror == nil && !j.explained(name, "") {
+		if j.Mirror == nil && !j.explained(name, "") && !j.hasMasterAtBrokenLink(name) {
 			j.masterless(name)
 		}
 	}
@@ -190,7 +190,7 @@ func (j *judgement) brokers() {
 			j.tier(n, title)
 			j.neededSlaves(n)
 			j.diverged(n)
-		case !j.explained(n.Name, n.Addr):
+		case !j.explained(n.Name, n.Addr) && !j.isAtBrokenLink(n.Addr):
 			j.add(ServerDown, Error, OfBroker, n.Addr, describeCluster, protocol.Say("Broker %s at %s does not respond.", title, n.Addr)).grace = restartGrace
 		}
 	}
