@@ -56,6 +56,7 @@ func functions(p *display.Printer) template.FuncMap {
 		"short":     func(n any) string { return display.Short(float64(whole(n))) },
 		"since":     func(t time.Time) string { return p.Span(p.Now.Sub(t)) },
 		"spark":     p.Spark,
+		"split":     strings.Split,
 		"t":         p.T,
 		"uncounted": resend.Uncounted,
 		"when":      p.When,
