@@ -93,7 +93,8 @@ func (a *Admin) lookupClusters() admin.Target {
 }
 
 // CreateTopic creates a topic with the given number of queues on each of its broker groups, and blocks until clients
-// can use the topic. In a Goddard cluster of more than three groups, the topic gets three.
+// can use the topic. In a Goddard cluster of more than three groups, the topic gets three. In a Goddard
+// cluster with controllers, an existing topic on fewer groups gets further ones only if it never had a message.
 //
 // If the topic already exists with the same number of queues, CreateTopic returns nil. With a different number,
 // it returns an error. It never changes the topic on a broker that already has it.

@@ -82,6 +82,7 @@ func PlanExpand(ctx context.Context, a *admin.Conn, t admin.Target, topic string
 			return nil, nil, err
 		}
 	}
+	onlyGroups := queues == 0 && t.TopicGroups != 0
 	if queues == 0 {
 		queues = highest
 	}
@@ -102,6 +103,11 @@ func PlanExpand(ctx context.Context, a *admin.Conn, t admin.Target, topic string
 	}
 	if len(changes) == 0 {
 		text := fmt.Sprintf("topic %s already has %d queues or more at each broker: %s", topic, queues, admin.FirstOf(present))
+		if onlyGroups {
+			text = describeGroups(topic, holders, t.TopicGroups)
+		} else if t.TopicGroups != 0 {
+			text += "; " + describeGroups(topic, holders, t.TopicGroups)
+		}
 		if ordered && len(configs) == 1 && 2*highest <= protocol.MaxGrownQueues {
 			text += fmt.Sprintf(". Only a multiple can keep its order, and the next one is %d", 2*highest)
 		}
@@ -109,6 +115,18 @@ func PlanExpand(ctx context.Context, a *admin.Conn, t admin.Target, topic string
 	}
 	warnings := safety.QueueChanges(ctx, a, t, topic, changes)
 	return changes, warnings, warnings.Incomplete()
+}
+
+// describeGroups says why a topic on the broker groups in holders gets no further one, although asked are wanted.
+func describeGroups(topic string, holders []string, asked int) string {
+	text := fmt.Sprintf("the number of broker groups of topic %s is already %d (%s)", topic, len(holders), admin.FirstOf(holders))
+	switch {
+	case len(holders) < asked:
+		return text + ", and no more are available"
+	case len(holders) > asked:
+		return text + ", and an expansion removes none"
+	}
+	return text
 }
 
 // orderOf returns attr.KeysOrdered or attr.KeysReadInOrder for a topic that should get queues only by a growth, and otherwise

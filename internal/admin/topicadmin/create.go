@@ -27,30 +27,38 @@ func (e *ExistsError) Error() string {
 	return fmt.Sprintf("%s %s already exists at %s", e.What, e.Name, strings.Join(e.At, ", "))
 }
 
-// CreateTopic creates a topic on the masters that ChooseMasters returns, and returns those that did. It can be repeated
-// after some of them have failed: a topic with the same settings that never had a message is created where it is
-// missing. Further queues then change neither the order of messages nor where consumers start. Any other existing topic
-// is an *ExistsError.
-func CreateTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.TopicConfig) ([]admin.Broker, error) {
+// Created is the result of CreateTopic.
+type Created struct {
+	Added   []admin.Broker // These masters have created the topic.
+	Existed []string       // These broker groups had it before.
+}
+
+// Groups returns the number of broker groups that have the topic.
+func (c Created) Groups() int { return len(c.Existed) + len(c.Added) }
+
+// CreateTopic creates a topic on the masters that ChooseMasters returns. It can be repeated after some of them have
+// failed: a topic with the same settings that never had a message is created where it is missing. Further queues then
+// change neither the order of messages nor where consumers start. Any other existing topic is an *ExistsError.
+func CreateTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.TopicConfig) (Created, error) {
 	if err := checkTopic(cfg); err != nil {
-		return nil, err
+		return Created{}, err
 	}
 	there, err := a.MastersOfTopic(ctx, t, cfg.TopicName)
 	if err != nil && !errors.Is(err, admin.ErrNoTopic) {
-		return nil, err
+		return Created{}, err
 	}
 	absent, err := a.AbsentWith(ctx, t, cfg.TopicName)
 	_, unknown := errors.AsType[*admin.AbsentError](err)
 	existsAnyway := unknown && len(there) > 0
 	if err != nil && !existsAnyway {
-		return nil, err
+		return Created{}, err
 	}
 	if len(absent) > 0 || existsAnyway { // whether it has messages is not known
 		for _, b := range there {
 			absent = append(absent, b.Name)
 		}
 		slices.Sort(absent)
-		return nil, &ExistsError{What: "topic", Name: cfg.TopicName, At: absent}
+		return Created{}, &ExistsError{What: "topic", Name: cfg.TopicName, At: absent}
 	}
 	exists := &ExistsError{What: "topic", Name: cfg.TopicName}
 	for _, b := range there {
@@ -58,7 +66,7 @@ func CreateTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protoc
 	}
 	masters, err := ChooseMasters(ctx, a, t, cfg, exists.At)
 	if err != nil {
-		return nil, err
+		return Created{}, err
 	}
 	missing, err := WhereToCreate(masters, exists, func() (bool, error) { return isUnusedWith(ctx, a, t, cfg) })
 	if len(exists.Missing) > 0 {
@@ -68,9 +76,10 @@ func CreateTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protoc
 		}
 	}
 	if err != nil {
-		return nil, err
+		return Created{}, err
 	}
-	return setTopicAtAll(ctx, a, missing, cfg, true)
+	added, err := setTopicAtAll(ctx, a, missing, cfg, true)
+	return Created{Added: added, Existed: exists.At}, err
 }
 
 // isUnusedWith reports whether a topic never had a message, and has the settings that cfg would create.
@@ -82,13 +91,22 @@ func isUnusedWith(ctx context.Context, a *admin.Conn, t admin.Target, cfg *proto
 			return false, nil
 		}
 	}
-	queues, err := TopicStats(ctx, a, t, cfg.TopicName)
+	unused, err := isUnused(ctx, a, t, cfg.TopicName)
+	if !unused {
+		return false, nil
+	}
+	return true, cmp.Or(configsErr, err)
+}
+
+// isUnused reports whether a topic never had a message at the brokers that respond.
+func isUnused(ctx context.Context, a *admin.Conn, t admin.Target, topic string) (bool, error) {
+	queues, err := TopicStats(ctx, a, t, topic)
 	for _, q := range queues {
 		if q.MaxOffset > 0 {
 			return false, nil
 		}
 	}
-	return true, cmp.Or(configsErr, err)
+	return true, err
 }
 
 // WhereToCreate returns the masters that are not in exists.At. The error is exists if there are none, or if others have the topic or group and

@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -85,7 +86,8 @@ func noticeIneffective(ctx context.Context, a *admin.Conn, b admin.Broker, chang
 }
 
 // AddTopic creates a topic on those of the masters from ChooseMasters that do not have it. If another master has it with a
-// different number of queues, it changes nothing and returns an error.
+// different number of queues, it changes nothing and returns an error. In a cluster whose topics have their own numbers
+// of broker groups, a topic with messages stays on its groups, unless the target asks for others.
 func AddTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.TopicConfig) error {
 	if err := checkTopic(cfg); err != nil {
 		return err
@@ -116,6 +118,12 @@ func AddTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.
 			// More readable queues are no conflict: they may be waiting for their removal.
 			return admin.Invalid("topic %s exists at %s with %d queues, not %d: 'goddard topic expand' and 'shrink' change their number",
 				cfg.TopicName, b.Name, q.WriteQueueNums, cfg.WriteQueueNums)
+		}
+	}
+	byDefault := t.IsWhole() && t.TopicGroups == 0 && a.UsualTopicGroups() != math.MaxInt
+	if byDefault && len(missing) > 0 && len(old.QueueDatas) > 0 {
+		if unused, err := isUnused(ctx, a, t, cfg.TopicName); !unused || err != nil {
+			return nil // The topic exists, and further queues might move its keys.
 		}
 	}
 	_, err = setTopicAtAll(ctx, a, missing, cfg, true)

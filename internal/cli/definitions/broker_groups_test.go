@@ -105,8 +105,9 @@ func TestBrokerGroupsOfTopics(t *testing.T) {
 func TestInvalidBrokerGroups(t *testing.T) {
 	t.Parallel()
 	for file, want := range map[string]string{
-		"topics: [{name: t, queues: 1, brokerGroups: 0}]":                 "at least 1",
-		"topics: [{name: t, queues: 1, brokerGroups: all}]":               "at least 1",
+		"topics: [{name: t, queues: 1, brokerGroups: 0}]":                 "from 1 to",
+		"topics: [{name: t, queues: 1, brokerGroups: 99999999999}]":       "from 1 to 2147483647",
+		"topics: [{name: t, queues: 1, brokerGroups: all}]":               "from 1 to",
 		"topics: [{name: t, queues: 1, brokerGroups: 2, brokers: [g00]}]": "either brokers or brokerGroups",
 		"topics: [{name: t, queues: 1, brokerGroups: 2, order: true}]":    "gets one broker group",
 		"groups: [{name: g, brokerGroups: 2}]":                            "unknown key",

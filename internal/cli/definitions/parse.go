@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"math"
 	"slices"
 	"strings"
 
@@ -369,7 +370,7 @@ func (p *parser) groupCount(n *yaml.Node) int {
 	text, ok := p.text(groupCountKey, n)
 	count, err := textvalue.Int(text, 32)
 	if ok && (err != nil || count < 1) {
-		p.faults.add(n.Line, "%s: %.100q: want a whole number of at least 1", groupCountKey, text)
+		p.faults.add(n.Line, "%s: %.100q: want a whole number from 1 to %d", groupCountKey, text, math.MaxInt32)
 	}
 	return int(count)
 }

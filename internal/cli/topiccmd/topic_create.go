@@ -15,6 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
+	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -29,7 +30,8 @@ func newTopicCreate() *cobra.Command {
 			"whose masters are in different racks. It gets all groups if the cluster has no more than that.\n" +
 			"Without controllers, and until the upgrade from 1.5 is finished, the default is all groups.\n\n" +
 			"If this fails at some brokers, repeat it: a topic with the same settings that never had a message is\n" +
-			"created where it is missing. For a topic with messages, use 'goddard topic expand'.\n\n" +
+			"created where it is missing, with a notice. So is one that has fewer groups than this command asks for.\n" +
+			"For a topic with messages, use 'goddard topic expand'.\n\n" +
 			"An ordered topic (--order, or the type FIFO) is created on the broker group with the fewest queues,\n" +
 			"or on that of --broker. There it can grow without losing its order. Without --queues, it gets 8\n" +
 			"queues for each broker group that another topic would get.\n\n" +
@@ -77,14 +79,21 @@ func createTopic(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, s *
 	if warnings.First(safety.Unreadable) != nil {
 		return command.RefuseLoss(warnings)
 	}
-	brokers, err := topicadmin.CreateTopic(cmd.Context(), a, f.Target, cfg)
+	made, err := topicadmin.CreateTopic(cmd.Context(), a, f.Target, cfg)
 	exists, ok := errors.AsType[*topicadmin.ExistsError](err)
 	switch {
 	case !ok:
-		if len(brokers) > 0 {
+		if len(made.Added) > 0 {
 			warnings.Notify(a)
+			if len(made.Existed) > 0 {
+				a.Notice("topic %s existed already at %s, with these settings and without messages: it now has %s instead of %d",
+					topic, admin.FirstOf(made.Existed), render.Counted(int64(made.Groups()), "broker group"), len(made.Existed))
+			}
 		}
-		return errors.Join(command.ReportDone(cmd, f.Output.Value, "created", topic, brokers, ": "+topicText(cfg, nil)), err)
+		if err == nil {
+			noticeFewerGroups(a, f, topic, made.Groups())
+		}
+		return errors.Join(command.ReportDone(cmd, f.Output.Value, "created", topic, made.Added, ": "+topicText(cfg, nil)), err)
 	case ifNotExists:
 		if len(exists.Missing) > 0 {
 			a.Notice("topic %s exists, but not at %s: 'goddard topic expand %[1]s' adds it there",

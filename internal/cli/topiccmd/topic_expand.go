@@ -111,6 +111,13 @@ func newTopicExpand() *cobra.Command {
 			if plan.Warnings.First(safety.Growth) != nil && settle <= protocol.DefaultSettle/2 {
 				a.Notice("a producer that takes longer than %s to refresh its route can break the order; clients take 30s by default", settle)
 			}
+			if f.Target.TopicGroups > 0 {
+				masters, err := a.Masters(cmd.Context(), f.Target)
+				if err != nil {
+					return f.Explain(err)
+				}
+				noticeFewerGroups(a, &f.ClusterFlags, args[0], len(masters))
+			}
 			changes := expand.Steps
 			if f.dryRun {
 				if err := clusteradmin.CheckQueueLimit(cmd.Context(), a, args[0], changes); err != nil {

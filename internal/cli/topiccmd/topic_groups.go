@@ -6,7 +6,9 @@ package topiccmd
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
+	"github.com/goddard-mq/goddard/internal/cli/render"
 )
 
 // addGroupsFlag adds --groups, which is the number of broker groups of a topic.
@@ -25,4 +27,12 @@ func checkGroupsFlag(cmd *cobra.Command, f *command.ClusterFlags) error {
 		return command.Usagef("--groups excludes --broker")
 	}
 	return nil
+}
+
+// noticeFewerGroups tells the user if a topic gets fewer broker groups than --groups asks for.
+func noticeFewerGroups(a *admin.Conn, f *command.ClusterFlags, topic string, groups int) {
+	if groups < f.Target.TopicGroups {
+		a.Notice("topic %s gets %s instead of %d, because no more are available",
+			topic, render.Counted(int64(groups), "broker group"), f.Target.TopicGroups)
+	}
 }

@@ -7,7 +7,9 @@ package admin_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"maps"
 	"net/http"
@@ -111,6 +113,7 @@ func TestTopicsOfSixGroups(t *testing.T) {
 		time.Sleep(time.Minute) // The masters move to their preferred servers.
 		s.checkCreation()
 		s.checkExpansion()
+		s.checkReports()
 		s.checkApply()
 		s.checkPrograms()
 		s.checkConsole()
@@ -167,6 +170,31 @@ func (s *rackedSite) checkExpansion() {
 	s.wantGroups("second", 6)
 }
 
+// checkReports checks what the commands say if a topic does not simply get the groups that they ask for.
+func (s *rackedSite) checkReports() {
+	s.run("topic create empty narrow", "")
+	for _, step := range []struct {
+		line string
+		ok   bool
+		want string
+	}{
+		{"topic create empty --groups 5", true, "without messages: it now has 5 broker groups instead of 3"},
+		{"topic create empty --groups 5", false, "already exists"},
+		{"topic expand empty --groups 1", false, "the number of broker groups of topic empty is already 5"},
+		{"topic expand empty --groups 1 --queues 2", false, "an expansion removes none"},
+		{"topic create widest --groups 9", true, "gets 6 broker groups instead of 9"},
+		{"topic expand widest --groups 9", false, "no more are available"},
+		{"topic expand narrow --groups 9", true, "gets 6 broker groups instead of 9"},
+	} {
+		if output, ok := s.try(step.line, ""); ok != step.ok || !strings.Contains(output, step.want) {
+			s.t.Errorf("%+v: %s", step, output)
+		}
+	}
+	if output := s.run("topic create plain --groups 2", ""); strings.Contains(output, "instead of") {
+		s.t.Errorf("a plain creation prints %s", output)
+	}
+}
+
 func (s *rackedSite) checkApply() {
 	const file = "topics: [{name: applied, queues: 2}, {name: asked, queues: 2, brokerGroups: 4}]"
 	s.run("cluster apply -", file)
@@ -199,6 +227,13 @@ func (s *rackedSite) checkPrograms() {
 	}
 	time.Sleep(time.Second)
 	s.wantGroups("used", 3)
+
+	s.run("topic create single halfway --groups 1 --queues 4", "")
+	s.run("produce single x", "")
+	for topic, want := range map[string]int{"single": 1, "halfway": 3} {
+		s.must(a.CreateTopic(ctx, topic, 4))
+		s.wantGroups(topic, want)
+	}
 }
 
 func (s *rackedSite) checkConsole() {
@@ -207,17 +242,29 @@ func (s *rackedSite) checkConsole() {
 	if password == nil {
 		s.t.Fatal("the server has printed no password")
 	}
-	body := strings.NewReader(`{"name": "console", "brokerGroups": 2}`)
-	req, err := http.NewRequestWithContext(s.t.Context(), http.MethodPost, "http://"+server.Host+":8080/api/v1/topics", body)
-	s.must(err)
-	req.SetBasicAuth("admin", password[1])
-	req.Header.Set("Content-Type", "application/json")
 	web := &http.Client{Transport: &http.Transport{DialContext: s.process.DialContext}}
 	defer web.CloseIdleConnections()
-	resp, err := web.Do(req)
-	s.must(err)
-	s.must(resp.Body.Close())
-	s.wantGroups("console", 2)
+	for _, step := range []struct {
+		asked, groups int
+		want          string
+	}{
+		{2, 2, `"Topic console was created."`},
+		{9, 6, "It now has 6 broker groups instead of 2. Of the 9 broker groups"},
+	} {
+		body := strings.NewReader(fmt.Sprintf(`{"name": "console", "brokerGroups": %d}`, step.asked))
+		req, err := http.NewRequestWithContext(s.t.Context(), http.MethodPost, "http://"+server.Host+":8080/api/v1/topics", body)
+		s.must(err)
+		req.SetBasicAuth("admin", password[1])
+		req.Header.Set("Content-Type", "application/json")
+		resp, err := web.Do(req)
+		s.must(err)
+		answer, err := io.ReadAll(resp.Body)
+		s.must(errors.Join(err, resp.Body.Close()))
+		if !strings.Contains(string(answer), step.want) {
+			s.t.Errorf("%+v: %s", step, answer)
+		}
+		s.wantGroups("console", step.groups)
+	}
 }
 
 // checkReplies has replies sent to all six groups, while the requester is connected to one.

@@ -390,15 +390,23 @@ func CreateTopic(ctx context.Context, c *api.Call, in *topicInput) (*api.DoneWar
 		}
 	}
 	warnings := safety.TopicCreation(ctx, c.Admin, target, cfg)
-	_, err := topicadmin.CreateTopic(ctx, c.Admin, target, cfg)
+	made, err := topicadmin.CreateTopic(ctx, c.Admin, target, cfg)
 	if _, exists := errors.AsType[*topicadmin.ExistsError](err); exists {
 		return nil, apierror.Invalid("topic %s exists already", in.Name)
 	}
 	if err != nil {
 		return nil, err
 	}
+	message := c.Say("Topic %s was created.", in.Name)
+	if len(made.Existed) > 0 {
+		message = c.Say("Topic %s existed already, with these settings and without messages. It now has %d broker groups instead of %d.",
+			in.Name, made.Groups(), len(made.Existed))
+	}
+	if made.Groups() < target.TopicGroups {
+		message += " " + c.Say("Of the %d broker groups that you asked for, the cluster has only %d available.", in.Groups, made.Groups())
+	}
 	return &api.DoneWarned{
-		Message:  c.Say("Topic %s was created.", in.Name),
+		Message:  message,
 		Location: "/topics/" + url.PathEscape(in.Name),
 		Warned:   c.Warn(warnings),
 	}, nil
