@@ -136,6 +136,9 @@ var causes = []cause{
 			s.BrokenLinks = []protocol.BrokenLink{link}
 		})
 	}},
+	{"lossy_failover", findings.Notice, "one copy of three is enough", "", func(o *outage) {
+		o.cluster("allAckInSyncStateSet=false", "inSyncReplicas=1")
+	}},
 	{"incomplete_segments", findings.Warning, "a broker reports incomplete queues", "", func(o *outage) {
 		o.single()
 		o.reportOwn("incomplete_segments", findings.Warning, protocol.AboutBroker)
@@ -451,8 +454,8 @@ func (o *outage) single(settings ...string) {
 }
 
 // cluster is like single for three servers with one broker group.
-func (o *outage) cluster() {
-	o.StartCluster(3, withSettings("server --groups 1 --listener "+outside, nil)...)
+func (o *outage) cluster(settings ...string) {
+	o.StartCluster(3, withSettings("server --groups 1 --listener "+outside, settings)...)
 	o.nameServers = strings.Join(o.NameServers(), ";")
 	o.define()
 }

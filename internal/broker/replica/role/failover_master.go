@@ -24,10 +24,13 @@ import (
 func (f *failover) refusalOfMaster(isolated bool) *protocol.Error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	least, setting := f.minInSyncLocked(), "minInSyncReplicas"
+	cfg := f.d.Config()
+	least := f.minInSyncLocked()
+	setting, value := "minInSyncReplicas", int(cfg.MinInSync)
 	// A send that is not confirmed gets an error, so each retry would store another copy of its message.
-	if f.replica.ByMajority() && int(f.d.Config().Replicas) >= least {
-		least, setting = int(f.d.Config().Replicas), "inSyncReplicas"
+	if f.replica.ByMajority() && int(cfg.Replicas) >= least {
+		least = int(cfg.Replicas)
+		setting, value = "inSyncReplicas", least
 	}
 	switch {
 	case isolated:
@@ -38,10 +41,15 @@ func (f *failover) refusalOfMaster(isolated bool) *protocol.Error {
 		if advice, _ := f.vitals.currentAdvice(); advice.FollowersFull {
 			remedy = "The disks of replicas are full: free or add space where 'goddard cluster describe' shows that"
 		}
+		present := "only the master is"
+		if inSync > 1 {
+			present = fmt.Sprintf("only %d brokers of the group are", inSync)
+		}
 		return protocol.Errorf(protocol.SystemError,
-			"only %d brokers of the group are in sync, and a message needs %d copies (%s). %s. "+
-				"To accept fewer copies, run 'goddard config set %[3]s=%[1]d', with the cluster key if there is one",
-			inSync, least, setting, remedy)
+			"%s in sync, and a message needs %d copies (%s). %s. "+
+				"To accept fewer copies, run 'goddard config set %[3]s=%[5]d', with the cluster key if there is one. "+
+				"Set it back to %[6]d when the replicas are in sync again: until then, a failure can lose acknowledged messages",
+			present, least, setting, remedy, inSync, value)
 	}
 	return nil
 }
@@ -80,6 +88,7 @@ func (f *failover) watch(ctx context.Context) error {
 	tick := time.NewTimer(sleep.UntilBeat(replication.TickInterval))
 	defer tick.Stop()
 	defer f.vitals.forgetStalls()
+	defer f.majority.forgetLeases()
 	for {
 		handOver := false
 		select {
@@ -103,6 +112,7 @@ func (f *failover) watch(ctx context.Context) error {
 		request := f.replica.Request(now)
 		isolated := f.replica.Isolated(now)
 		ahead := f.replica.HasSuccessor(end, now)
+		size := f.replica.Decision().Size
 		if working && f.replica.Rest() {
 			interval = replication.RestInterval
 		}
@@ -110,7 +120,7 @@ func (f *failover) watch(ctx context.Context) error {
 		tick.Reset(sleep.UntilBeat(interval))
 		f.update()
 		f.advance(leading, leading, f.refusalOfMaster(isolated))
-		f.warnOfLeases()
+		f.warnOfLeases(size)
 		if isolated {
 			f.d.Isolated()
 			f.store.FailWaiting(ErrIsolated)

@@ -16,12 +16,29 @@ type majority struct {
 	applies atomic.Bool
 	// inherited is true if the group had a quorum when this broker took its role.
 	inherited atomic.Bool
+	// lossy is set while this broker is the master, and has lacked a majority rule for leaseWarningAfter.
+	lossy atomic.Pointer[LossyFailover]
 
-	// The next two fields belong to failover.watch.
-
-	// leasedSince is the time since which the master has lacked a majority rule. It is zero while it has one.
+	// leasedSince is the time since which the master has lacked a majority rule. It is zero while it has one. The field
+	// belongs to failover.watch.
 	leasedSince time.Time
-	warned      bool
+}
+
+// LossyFailover describes a master whose settings let a failover lose acknowledged messages.
+type LossyFailover struct {
+	// Copies is the setting inSyncReplicas.
+	Copies int
+	// Size is the number of the group's replicas. It is 0 until the upgrade of the cluster is finished.
+	Size int
+}
+
+// LossyFailover returns nil unless this broker is a master with controllers, and a failover can lose its acknowledged
+// messages.
+func (r *Role) LossyFailover() *LossyFailover {
+	if f, ok := r.mode.(*failover); ok {
+		return f.majority.lossy.Load()
+	}
+	return nil
 }
 
 // ByMajority reports whether this master acknowledges a message when a majority of its group has it.
@@ -58,19 +75,28 @@ func (f *failover) storedEnd() int64 {
 // leaseWarningAfter is how long a master acknowledges with a lease before it warns. A new group needs a moment to form.
 const leaseWarningAfter = 10 * time.Second
 
-// warnOfLeases logs when the settings of a master let a failover lose acknowledged messages.
-func (f *failover) warnOfLeases() {
+// warnOfLeases logs and records that the settings of a master let a failover lose acknowledged messages. size is
+// replication.Decision.Size. A group with one replica has no failover.
+func (f *failover) warnOfLeases(size int) {
 	switch m := &f.majority; {
-	case !f.partialAcks || m.applies.Load():
-		m.leasedSince, m.warned = time.Time{}, false
+	case !f.partialAcks || m.applies.Load() || size == 1:
+		m.forgetLeases()
 	case m.leasedSince.IsZero():
 		m.leasedSince = time.Now()
-	case !m.warned && time.Since(m.leasedSince) > leaseWarningAfter:
-		m.warned = true
-		f.log.Warn("allAckInSyncStateSet=false: a failover can lose the last acknowledged messages, because "+
-			"inSyncReplicas is no majority of the group's replicas, or the upgrade is not finished",
-			"inSyncReplicas", f.d.Config().Replicas)
+	case time.Since(m.leasedSince) > leaseWarningAfter:
+		lossy := &LossyFailover{Copies: int(f.d.Config().Replicas), Size: size}
+		if m.lossy.Swap(lossy) == nil {
+			f.log.Warn("allAckInSyncStateSet=false: a failover can lose the last acknowledged messages, because "+
+				"inSyncReplicas is no majority of the group's replicas, or the upgrade is not finished",
+				"inSyncReplicas", lossy.Copies)
+		}
 	}
+}
+
+// forgetLeases ends the warning of warnOfLeases.
+func (m *majority) forgetLeases() {
+	m.leasedSince = time.Time{}
+	m.lossy.Store(nil)
 }
 
 // fencedLog returns the end of the log, and the fields FencedEpoch and LogEpoch of a heartbeat.

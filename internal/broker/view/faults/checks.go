@@ -5,10 +5,12 @@ package faults
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/replica/role"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -22,6 +24,7 @@ var checks = []check{
 	{"undecided_transactions", protocol.SeverityWarning, protocol.AboutBrokerGroup, undecidedTransactions},
 	{"incomplete_segments", protocol.SeverityWarning, protocol.AboutBroker, incompleteSegments},
 	{"limit_not_applied", protocol.SeverityWarning, protocol.AboutBroker, keptLimits},
+	{"lossy_failover", protocol.SeverityNotice, protocol.AboutBrokerGroup, lossyFailover},
 }
 
 // deploymentGrace is for how long a deployment of servers or clients can cause a fault.
@@ -127,4 +130,28 @@ func keptLimits(_ context.Context, b broker) []protocol.Fault {
 		"Broker %s does not apply %s, which would remove unread messages. To keep the old limit, remove or correct the setting in the flag or file. To accept the loss, force it.",
 		protocol.TheReporter, kept.Settings)
 	return []protocol.Fault{{Cause: cause, Command: kept.Command + " --broker " + protocol.TheReporter + " --force"}}
+}
+
+// lossyFailover finds a master that acknowledges messages before its successor is sure to have them. The operator may
+// have chosen that for speed, so it is only a notice.
+func lossyFailover(_ context.Context, b broker) []protocol.Fault {
+	lossy := b.Role.LossyFailover()
+	if lossy == nil {
+		return nil
+	}
+	return []protocol.Fault{ofLossyFailover(*lossy)}
+}
+
+func ofLossyFailover(l role.LossyFailover) protocol.Fault {
+	if l.Size == 0 {
+		cause := protocol.Say(
+			"A failover of %s can lose acknowledged messages. It has allAckInSyncStateSet=false, which is safe only when the upgrade is finished, and inSyncReplicas is a majority of its replicas.",
+			protocol.TheReporter)
+		return protocol.Fault{Cause: cause, Command: "cluster upgrade finish --help"}
+	}
+	majority := l.Size/2 + 1
+	cause := protocol.Say(
+		"A failover of %s can lose acknowledged messages. It has allAckInSyncStateSet=false, and inSyncReplicas=%d is no majority of its %d replicas. Unless you want that, set it to %d when so many are in sync.",
+		protocol.TheReporter, l.Copies, l.Size, majority)
+	return protocol.Fault{Cause: cause, Command: fmt.Sprintf("config set inSyncReplicas=%d", majority)}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/broker/replica/role"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
 )
@@ -24,6 +25,20 @@ func TestFaultsOfTheDisk(t *testing.T) {
 	}
 	if found := fewInodes(t.Context(), ill); len(found) != 1 || !strings.Contains(found[0].Cause.String(), "has 0 free inodes") {
 		t.Errorf("a disk without inodes has the faults %+v", found)
+	}
+}
+
+func TestRemedyForALossyFailover(t *testing.T) {
+	t.Parallel()
+	for lossy, want := range map[role.LossyFailover]string{
+		{Copies: 1, Size: 2}: "config set inSyncReplicas=2",
+		{Copies: 1, Size: 3}: "config set inSyncReplicas=2",
+		{Copies: 2, Size: 6}: "config set inSyncReplicas=4",
+		{Copies: 2, Size: 0}: "cluster upgrade finish --help",
+	} {
+		if got := ofLossyFailover(lossy).Command; got != want {
+			t.Errorf("%+v: the command is %q, want %q", lossy, got, want)
+		}
 	}
 }
 
