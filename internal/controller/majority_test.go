@@ -150,3 +150,25 @@ func TestLoneMasterKeepsTheWholeQuorum(t *testing.T) {
 		t.Errorf("%v stay, although only broker 2 may have the last messages", stay)
 	}
 }
+
+func TestWhenMembersMayLackMessages(t *testing.T) {
+	t.Parallel()
+	for _, row := range []struct {
+		situation string
+		quorum    int
+		inSync    []int64
+		lease     bool
+		want      bool
+	}{
+		{"sends wait for all", 0, []int64{1, 2, 3}, false, false},
+		{"a quorum below the set", 2, []int64{1, 2, 3}, true, true},
+		{"a quorum of the whole set", 2, []int64{1, 2}, true, false},
+		{"no majority", 0, []int64{1, 2}, true, true},
+		{"no majority, and only the master", 0, []int64{1}, true, false},
+	} {
+		g := &Group{Quorum: row.quorum, InSync: row.inSync, Replicas: []*Replica{{ID: 1, Lease: row.lease}}}
+		if got := g.InSyncMayLack(); got != row.want {
+			t.Errorf("%s: got %t", row.situation, got)
+		}
+	}
+}

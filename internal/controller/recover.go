@@ -21,15 +21,36 @@ import (
 // for a cluster whose other controllers are lost, so that there is no majority any more. The cluster gets a new id: earlier members that
 // return stop, see findConflict. No server may use the directory. It is an error if runs returns true for the address of another controller.
 func Recover(fsys vfs.FS, dir string, runs func(addr, self string) bool) (*State, error) {
-	if !IsMember(fsys, dir) {
-		return nil, fmt.Errorf("%s contains no controller of a cluster", dir)
-	}
-	s, err := openStorage(fsys, dir, 0)
+	s, err := openMember(fsys, dir)
 	if err != nil {
 		return nil, err
 	}
 	state, err := s.recover(runs)
 	return state, errors.Join(err, s.close())
+}
+
+// LastKnown returns the state from which Recover would start. No server may use the directory.
+func LastKnown(fsys vfs.FS, dir string) (*State, error) {
+	s, err := openMember(fsys, dir)
+	if err != nil {
+		return nil, err
+	}
+	state, _, err := s.lastKnown()
+	return state, errors.Join(err, s.close())
+}
+
+// InSyncMayLack reports whether a member of the in-sync set may lack the newest acknowledged messages. An ordinary
+// election compares the logs of the members, but one after a recovery does not wait for them.
+func (g *Group) InSyncMayLack() bool {
+	return g.laggards() > 0 || (g.usesLeases() && len(g.InSync) > 1)
+}
+
+// openMember opens the files of a controller that belongs to a cluster.
+func openMember(fsys vfs.FS, dir string) (*storage, error) {
+	if !IsMember(fsys, dir) {
+		return nil, fmt.Errorf("%s contains no controller of a cluster", dir)
+	}
+	return openStorage(fsys, dir, 0)
 }
 
 // state returns the state in the last snapshot.
@@ -48,28 +69,26 @@ func (s *storage) state() (*State, error) {
 	return state, nil
 }
 
-// Limits of the epochs that a recovery skips. The number is random, because another server may be recovered, too.
-const minEpochGap, maxEpochGap = 1000, 1 << 20
-
-func (s *storage) recover(runs func(addr, self string) bool) (*State, error) {
+// lastKnown returns the state after the last entry of the log, and the index of that entry.
+func (s *storage) lastKnown() (*State, uint64, error) {
 	state, err := s.state()
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	snapshot, err := s.Snapshot()
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	index := snapshot.GetMetadata().GetIndex()
 	last, err := s.LastIndex()
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	if last > index {
 		// Also those that are not known to be committed: the others may have committed them.
 		entries, err := s.Entries(index+1, last+1, math.MaxUint64)
 		if err != nil {
-			return nil, fmt.Errorf("read raft entries: %w", err)
+			return nil, 0, fmt.Errorf("read raft entries: %w", err)
 		}
 		for _, e := range entries {
 			if e.GetType() != raftpb.EntryNormal || len(e.GetData()) == 0 {
@@ -77,10 +96,21 @@ func (s *storage) recover(runs func(addr, self string) bool) (*State, error) {
 			}
 			decoded, err := decodeEntry(e.GetData())
 			if err != nil {
-				return nil, err
+				return nil, 0, err
 			}
 			state.Apply(decoded.Event)
 		}
+	}
+	return state, last, nil
+}
+
+// Limits of the epochs that a recovery skips. The number is random, because another server may be recovered, too.
+const minEpochGap, maxEpochGap = 1000, 1 << 20
+
+func (s *storage) recover(runs func(addr, self string) bool) (*State, error) {
+	state, last, err := s.lastKnown()
+	if err != nil {
+		return nil, err
 	}
 	i := slices.IndexFunc(state.Nodes, func(n Node) bool { return n.ID == s.nodeID })
 	if i < 0 {

@@ -35,6 +35,21 @@ type RecoveredBroker struct {
 	InSync bool
 }
 
+// UncertainGroups returns the broker groups whose in-sync replicas may lack acknowledged messages after RecoverCluster.
+// It must be called before that.
+func UncertainGroups(env environ.Env, dir string) (names []string, err error) {
+	state, err := controller.LastKnown(env.PrivateFS(), dir)
+	if err != nil {
+		return nil, err
+	}
+	for _, g := range state.Groups {
+		if g.InSyncMayLack() {
+			names = append(names, g.Name)
+		}
+	}
+	return names, nil
+}
+
 // RecoverCluster makes the controller with this directory the only one of its cluster, see controller.Recover. It returns the controller's
 // address, and the brokers. secure is for asking the other servers whether they run, and may be nil.
 func RecoverCluster(ctx context.Context, env environ.Env, dir string, secure *tls.Config) (addr string, brokers []RecoveredBroker, err error) {

@@ -9,8 +9,10 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
@@ -76,6 +78,45 @@ func testClusterRecover(t *testing.T) {
 	if got.got()["the others have it"] > 0 {
 		t.Error("a message that was removed is delivered")
 	}
+}
+
+// Sends wait for a majority, and only the server of a slave is left. The commands say what may be missing, how to go on
+// with one copy, and how to return to a majority.
+func TestRecoveryWithAMajority(t *testing.T) { virtual.Test(t, testRecoveryWithAMajority) }
+
+func testRecoveryWithAMajority(t *testing.T) {
+	c := startCluster(t, 3, "allAckInSyncStateSet=false")
+	dial(t, c.master().broker).createTopic("forced", 1)
+	acceptedBy(t, c.clients(), "all have it")
+	time.Sleep(30 * time.Second) // All controllers learn the quorum.
+	far := c.servers[(slices.Index(c.servers, c.master())+1)%len(c.servers)]
+	status := func() string { return run(t, "", "status", "-n", far.nameServer).out }
+	const remedy = "goddard config set inSyncReplicas=2"
+	if out := status(); strings.Contains(out, remedy) {
+		t.Errorf("the status of a majority: %s", out)
+	}
+	for _, s := range c.servers {
+		s.kill()
+	}
+
+	const warning = "a replica may lack the newest acknowledged messages"
+	plan := run(t, "", "cluster", "recover", "--data", far.data)
+	if plan.code == 0 || !strings.Contains(plan.err, warning) || !strings.Contains(plan.err, "goddard message restore") {
+		t.Errorf("cluster recover without a confirmation exits with %d: %s", plan.code, plan.err)
+	}
+	done := run(t, "", "cluster", "recover", "--yes", "--data", far.data)
+	if done.code != 0 || !strings.Contains(done.err, warning) || !strings.Contains(done.out, "yes, but may lack messages") {
+		t.Fatalf("cluster recover exits with %d: %s%s", done.code, done.err, done.out)
+	}
+
+	if err := far.start(); err != nil {
+		t.Fatal(err)
+	}
+	far.awaitOutput(false, "only the master is in sync", "produce", "forced", "m")
+	far.awaitOutput(false, "Set it back to 2 ", "produce", "forced", "m")
+	far.awaitOutput(true, "", "config", "set", "inSyncReplicas=1")
+	acceptedBy(t, far, "alone")
+	testrun.Eventually(t, "status names the remedy", func() bool { return strings.Contains(status(), remedy) })
 }
 
 // isReady reports whether /readyz of the server returns 200.

@@ -6,6 +6,7 @@ package clustercmd
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -15,6 +16,19 @@ import (
 	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/node"
 )
+
+// uncertainWarning is the format of the warning about a group whose sends do not wait for all in-sync replicas.
+const uncertainWarning = "%s: a replica may lack the newest acknowledged messages although it is in sync, because of " +
+	"allAckInSyncStateSet=false.\n"
+
+// uncertainAdvice follows the warnings.
+const uncertainAdvice = "If you have a choice, recover on the server of the last master, or on one near it. Afterwards, sends are not\n" +
+	"confirmed until inSyncReplicas replicas are in sync, or you lower that setting.\n\n"
+
+// restoreAdvice applies to each recovery, because the others may have continued without this server.
+const restoreAdvice = "Messages that only other servers have are missing after the recovery, so keep their disks. If such a server\n" +
+	"joins again, its brokers save these messages in the folder truncated of their stores. Send them again with\n" +
+	"'goddard message restore FILE'.\n\n"
 
 func newClusterRecover() *cobra.Command {
 	var confirm command.Confirmation
@@ -40,6 +54,18 @@ func newClusterRecover() *cobra.Command {
 			if err := command.BecomeOwner(data); err != nil {
 				return err
 			}
+			env := command.EnvOf(cmd.Context())
+			uncertain, err := node.UncertainGroups(env, dir)
+			if err != nil {
+				return err
+			}
+			for _, group := range uncertain {
+				cmd.PrintErrf(uncertainWarning, group)
+			}
+			if len(uncertain) > 0 {
+				cmd.PrintErr(uncertainAdvice)
+			}
+			cmd.PrintErr(restoreAdvice)
 			const question = "Messages that only other servers have may be lost. Are all of them stopped, and most lost for good?"
 			if err := confirm.Confirm(cmd, change.Known{Asks: change.AskAlways}, question); err != nil {
 				return err
@@ -48,14 +74,17 @@ func newClusterRecover() *cobra.Command {
 			if err := others.Use(command.NamedCluster{}); err != nil {
 				return err
 			}
-			addr, brokers, err := node.RecoverCluster(cmd.Context(), command.EnvOf(cmd.Context()), dir, others.TLS)
+			addr, brokers, err := node.RecoverCluster(cmd.Context(), env, dir, others.TLS)
 			if err != nil {
 				return err
 			}
 			rows := render.Table{Head: []string{"BROKER", "ID", "ADDRESS", "IN SYNC"}}
 			for _, b := range brokers {
 				inSync := "no"
-				if b.InSync {
+				switch {
+				case b.InSync && slices.Contains(uncertain, b.Group):
+					inSync = "yes, but may lack messages"
+				case b.InSync:
 					inSync = "yes"
 				}
 				rows.Add(b.Group, strconv.FormatInt(b.ID, 10), b.Addr, inSync)
