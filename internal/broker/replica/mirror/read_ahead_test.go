@@ -44,6 +44,7 @@ func (l *farLog) call(ctx context.Context, _ time.Duration, req *remoting.Comman
 	if err := header.Decode(header.Collect(req.Header), &h); err != nil {
 		return nil, err
 	}
+	time.Sleep(time.Duration(h.Offset / smallFile)) // Requests of one instant enter the link in the order of their offsets.
 	l.mu.Lock()
 	l.inFlight++
 	l.most = max(l.most, l.inFlight)
