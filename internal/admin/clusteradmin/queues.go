@@ -117,7 +117,8 @@ func PlanExpand(ctx context.Context, a *admin.Conn, t admin.Target, topic string
 	return changes, warnings, warnings.Incomplete()
 }
 
-// describeGroups says why a topic on the broker groups in holders gets no further one, although asked are wanted.
+// describeGroups returns the reason why a topic gets no further broker group. holders lists the groups that have it, and
+// asked is the number that the user wants.
 func describeGroups(topic string, holders []string, asked int) string {
 	text := fmt.Sprintf("the number of broker groups of topic %s is already %d (%s)", topic, len(holders), admin.FirstOf(holders))
 	switch {

@@ -35,7 +35,8 @@ func CreateGroup(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protoc
 	if err != nil {
 		return nil, err
 	}
-	missing, err := topicadmin.WhereToCreate(masters, &topicadmin.ExistsError{What: "group", Name: cfg.GroupName, At: admin.SortedKeys(there)}, func() (bool, error) { return same, nil })
+	existing := &topicadmin.ExistsError{What: "group", Name: cfg.GroupName, At: admin.SortedKeys(there)}
+	missing, err := topicadmin.WhereToCreate(masters, existing, func() (bool, error) { return same, nil })
 	if err != nil {
 		return nil, err
 	}

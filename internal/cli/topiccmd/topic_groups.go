@@ -29,7 +29,7 @@ func checkGroupsFlag(cmd *cobra.Command, f *command.ClusterFlags) error {
 	return nil
 }
 
-// noticeFewerGroups tells the user if a topic gets fewer broker groups than --groups asks for.
+// noticeFewerGroups prints a notice if a topic gets fewer broker groups than --groups asks for.
 func noticeFewerGroups(a *admin.Conn, f *command.ClusterFlags, topic string, groups int) {
 	if groups < f.Target.TopicGroups {
 		a.Notice("topic %s gets %s instead of %d, because no more are available",

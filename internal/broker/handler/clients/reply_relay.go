@@ -74,7 +74,7 @@ func (r *ReplyRelay) pushAt(
 	return resp, err
 }
 
-// find asks all other masters for the client of a reply. It returns the first broker group that has it, or "".
+// find returns the first other broker group whose master reports the client of a reply as connected, or "".
 func (r *ReplyRelay) find(ctx context.Context, masters coordinator.Masters, h *protocol.PushReplyRequest) string {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()

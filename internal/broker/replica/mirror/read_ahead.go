@@ -86,7 +86,7 @@ func (a *readAhead) read(ctx context.Context, offset, end int64) ([]byte, error)
 	return nil, r.err
 }
 
-// request asks for the part that begins at offset. A response ends with its file at the latest.
+// request starts to read the part that begins at offset. A response ends with its file at the latest.
 func (a *readAhead) request(ctx context.Context, offset, end int64) *logRead {
 	fileEnd := (offset/a.link.FileSize + 1) * a.link.FileSize
 	ctx, cancel := context.WithCancel(ctx)

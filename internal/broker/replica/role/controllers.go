@@ -226,7 +226,9 @@ func (f *failover) requestSet(ctx context.Context, r *replication.Request) {
 		Header: header.Of(&protocol.AlterSyncStateSetRequest{
 			BrokerName: self.Name, MasterID: f.identity.ID, MasterEpoch: r.Epoch, InvokeTime: time.Now().UnixMilli(),
 		}),
-		Body: javajson.Marshal(&protocol.SyncStateSet{Members: r.InSync, Quorum: r.Quorum, Epoch: r.SetEpoch, Registrations: r.Registrations}, javajson.Bare),
+		Body: javajson.Marshal(&protocol.SyncStateSet{
+			Members: r.InSync, Quorum: r.Quorum, Epoch: r.SetEpoch, Registrations: r.Registrations,
+		}, javajson.Bare),
 	})
 	if err != nil {
 		return
