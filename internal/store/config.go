@@ -47,6 +47,10 @@ type Config struct {
 	BatchFileBytes  int64         `rmq:"mapperFileSizeBatchConsumeQueue,min=46,restart,fixed"` // rounded up to a multiple of 46
 	Flush           FlushDiskType `rmq:"flushDiskType,oneof=SYNC_FLUSH|ASYNC_FLUSH,restart"`
 	MaxMessageBytes int32         `rmq:"maxMessageSize,min=1"` // of a body
+
+	// CompressAfter is the age of its newest message at which a full log file is compressed. A negative value means never,
+	// and unpacks the files. The key is Goddard's own.
+	CompressAfter time.Duration `rmq:"compressLogAfter,s,min=-1"`
 }
 
 // FilesConfig limits memory and open files. The keys are Goddard's own.
@@ -122,6 +126,7 @@ func DefaultConfig() Config {
 		BatchFileBytes:  300_000 * 46,
 		Flush:           SyncFlush,
 		MaxMessageBytes: 4 << 20,
+		CompressAfter:   10 * time.Minute,
 		Files:           FilesConfig{TailBytes: 32 << 20, SlaveCacheBytes: 256 << 20, PendingBytes: 16 << 20, AheadBytes: 32 << 20, OpenFiles: 512},
 		Flushing: FlushingConfig{
 			SyncTimeout: 5 * time.Second, Interval: 500 * time.Millisecond, LeastPages: 4, Thorough: 10 * time.Second,
