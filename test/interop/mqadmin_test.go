@@ -198,7 +198,7 @@ func adminSession(a *mqadmin, generation string) {
 	a.do(asPrinted, "topicStatus -t NoSuchTopic")
 }
 
-// withDifferences returns the output with the Java server, changed by the deliberate differences in docs/reference/deviations.md.
+// withDifferences returns the output with the Java server, changed by the deliberate differences in docs/rocketmq/deviations.md.
 func withDifferences(t *testing.T, generation, output string) string {
 	t.Helper()
 	replace := func(java, ours string) {

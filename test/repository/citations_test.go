@@ -4,6 +4,7 @@
 package repository_test
 
 import (
+	"bytes"
 	"fmt"
 	"io/fs"
 	"os"
@@ -35,7 +36,7 @@ func TestCitationsInDocumentation(t *testing.T) {
 		if ok && name != "README.md" && !strings.Contains(tree.pages[folder+"README.md"], "("+name+")") {
 			t.Errorf("the table of contents, %sREADME.md, lacks %s", folder, page)
 		}
-		if forUsers.MatchString(page) && strings.Contains(tree.pages[page], "internals/") {
+		if forUsers.MatchString(page) && page != deviationsPage && strings.Contains(tree.pages[page], "internals/") {
 			t.Errorf("%s sends users to the internals: say the fact in place", page)
 		}
 	}
@@ -43,6 +44,9 @@ func TestCitationsInDocumentation(t *testing.T) {
 
 // forUsers matches the pages that must do without the internals.
 var forUsers = regexp.MustCompile(`^docs/(zh-CN/)?(README|start/|develop/|operate/|rocketmq/|reference/known-limits)`)
+
+// deviationsPage is the index of all differences from RocketMQ, so it leads on to the rare ones in the internals.
+const deviationsPage = "docs/rocketmq/deviations.md"
 
 func TestBrokenMentionsAreFound(t *testing.T) {
 	t.Parallel()
@@ -121,7 +125,7 @@ func readTree(t *testing.T, root fs.FS) sourceTree {
 		text, err := fs.ReadFile(root, name)
 		if isPage {
 			tree.pages[name] = codeBlock.ReplaceAllString(string(text), "")
-		} else {
+		} else if bytes.Contains(text, []byte(".md")) {
 			tree.mentions[name] = mentionedPage.FindAllString(string(text), -1)
 		}
 		return err

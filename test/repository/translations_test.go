@@ -43,6 +43,9 @@ func TestTranslationsHaveTheEnglishCommands(t *testing.T) {
 		for _, difference := range codeDifferences(read(page), read("../../"+translation)) {
 			t.Errorf("%s: %s", translation, difference)
 		}
+		if got, want := tableRows(read("../../"+translation)), tableRows(read(page)); !slices.Equal(got, want) {
+			t.Errorf("%s: its tables have %v rows, and those of the English page %v", translation, got, want)
+		}
 		if !strings.Contains(readme, "("+translation+")") {
 			t.Errorf("README.zh-CN.md has no link to %s", translation)
 		}
@@ -66,7 +69,24 @@ func TestDifferentCommandsAreFound(t *testing.T) {
 	}
 }
 
+func TestRowsOfTablesAreCounted(t *testing.T) {
+	t.Parallel()
+	const page = "| a |\n|---|\n| 1 |\n| 2 |\n\n```\n| code |\n```\n\n| b |\n|---|\n| 3 |"
+	if got, want := tableRows(page), []int{2, 1}; !slices.Equal(got, want) {
+		t.Errorf("rows %v, want %v", got, want)
+	}
+}
+
+// tableRows returns the number of rows of each table of a page, without the two lines of its head.
+func tableRows(page string) (rows []int) {
+	for _, table := range tableLines.FindAllString(codeBlock.ReplaceAllString(page, "")+"\n", -1) {
+		rows = append(rows, strings.Count(table, "\n")-2)
+	}
+	return rows
+}
+
 var (
+	tableLines      = regexp.MustCompile(`(?m)(^ *\|.*\n)+`)
 	inlineCode      = regexp.MustCompile("`[^`]+`")
 	trailingComment = regexp.MustCompile(` {2,}# .*`)
 )

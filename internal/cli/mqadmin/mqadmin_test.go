@@ -15,10 +15,10 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
-// docs/reference/mqadmin.md marks the commands of this package with a tick, and no others.
+// docs/rocketmq/mqadmin.md marks the commands of this package with a tick, and no others.
 func TestDocumentation(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile("../../../docs/reference/mqadmin.md")
+	text, err := os.ReadFile("../../../docs/rocketmq/mqadmin.md")
 	if err != nil {
 		t.Fatal(err)
 	}

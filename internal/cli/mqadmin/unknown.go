@@ -27,7 +27,7 @@ var replacements = map[string]string{
 
 // unknownCommand returns the error for a command that this package lacks. Its first sentence is that of the Java tool.
 func unknownCommand(name string) error {
-	advice := "'goddard mqadmin' lists the commands; docs/reference/mqadmin.md names replacements for others"
+	advice := "'goddard mqadmin' lists the commands; docs/rocketmq/mqadmin.md names replacements for others"
 	if instead, ok := replacements[strings.ToLower(name)]; ok {
 		advice = "Instead, " + instead
 	}

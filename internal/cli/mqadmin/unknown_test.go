@@ -17,7 +17,7 @@ func TestCommandsForACLFilesNameReplacements(t *testing.T) {
 	if !errors.Is(err, ErrUsage) || !strings.HasSuffix(err.Error(), changeAccounts) {
 		t.Errorf("got %v, want the replacement", err)
 	}
-	page, err := os.ReadFile("../../../docs/reference/mqadmin.md")
+	page, err := os.ReadFile("../../../docs/rocketmq/mqadmin.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,7 @@
 // # Terms
 //
 //   - A [Source] describes the Java broker. Its facts come from the broker's responses, or from its data directory.
-//   - A [Way] is one of the three ways to migrate that docs/start/migration.md describes. "In place" means that Goddard
+//   - A [Way] is one of the three ways to migrate that docs/rocketmq/migration.md describes. "In place" means that Goddard
 //     opens the Java broker's store. "Live" means that Goddard joins as a slave, and then takes over. "By a mirror"
 //     means that a Goddard cluster copies the Java cluster.
 //   - A rule checks the Java broker's data or features for one problem.
@@ -18,7 +18,7 @@
 // Check applies the rules to a running Java broker, for the commands 'migrate check', 'broker promote' and 'mirror
 // promote'. CheckStore applies them to a data directory, for the command 'doctor' and for a broker that opens a store.
 //
-// To add a rule, add a row in rules.go and a row in docs/start/migration.md.
+// To add a rule, add a row in rules.go and a row in docs/rocketmq/migration.md.
 //
 // RocketMQ has nothing like this package.
 package migration

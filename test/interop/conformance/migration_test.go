@@ -30,7 +30,7 @@ import (
 // The old master needs up to 3 s to write down that a transaction has ended, see TestPendingMessagesMoveBetweenServers.
 var migrationSettings = []string{"transactionTimeOut=8000", "transactionCheckInterval=5000", "mappedFileSizeCommitLog=16777216", "recallMessageEnable=true"}
 
-// A group moves from a Java broker to Goddard, as described in docs/start/migration.md. Clients send and consume all the time, and there are pending
+// A group moves from a Java broker to Goddard, as described in docs/rocketmq/migration.md. Clients send and consume all the time, and there are pending
 // transactions and timed messages. No send fails.
 func TestLiveMigration(t *testing.T) {
 	rig.Long(t)
@@ -60,7 +60,7 @@ func TestLiveMigration(t *testing.T) {
 	clients.consumedAll(t, settled)
 }
 
-// A group moves from Goddard to a Java broker, as described in docs/start/migration.md. Sends fail until clients know the address of the Java broker.
+// A group moves from Goddard to a Java broker, as described in docs/rocketmq/migration.md. Sends fail until clients know the address of the Java broker.
 func TestMigrationBack(t *testing.T) {
 	java := rig.StartJava(t, migrationSettings...)
 	ns := java.NameServer()

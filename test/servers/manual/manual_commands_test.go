@@ -25,7 +25,7 @@ func TestCommandsOfTheFirstPagesExist(t *testing.T) {
 	t.Parallel()
 	root := cli.Commands()
 	pages, _ := filepath.Glob("../../../docs/start/*.md")
-	for _, page := range append(pages, "../../../README.md", "../../../docs/operate/on-call.md", "../../../docs/reference/known-limits.md") {
+	for _, page := range append(pages, "../../../README.md", "../../../docs/rocketmq/migration.md", "../../../docs/operate/on-call.md", "../../../docs/reference/known-limits.md") {
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)
