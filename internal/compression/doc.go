@@ -9,5 +9,7 @@
 // Another version of the encoder may produce other bytes from the same content. So never compare frames to learn whether
 // their contents are equal.
 //
+// [Side] decides whether two servers compress their traffic, and a [Gauge] pauses that while it saves little.
+//
 // The bodies that clients compress have RocketMQ's formats, and belong to package message.
 package compression

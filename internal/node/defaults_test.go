@@ -65,6 +65,8 @@ var ownKeys = map[string]string{
 
 	"proxyProtocolTrustedAddresses": "whose PROXY headers are believed",
 
+	"replicationCompression": "traffic between zones costs money",
+
 	"haBindAddress": "the replication port has no access control, so it may listen on another network",
 
 	"rocketmq.broker.rebalance.lockMaxLiveTime": "a system property of the JVM there",

@@ -29,6 +29,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/scrub"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/tier"
 	"github.com/goddard-mq/goddard/internal/broker/view/groupcheck"
+	"github.com/goddard-mq/goddard/internal/compression"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/config/fault"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -51,7 +52,7 @@ func DefaultConfig() Config {
 		},
 		Replication: role.Config{
 			Replicas: 2, Timeout: 3 * time.Second, MaxGap: 256 << 20, Heartbeat: 5 * time.Second, Idle: 20 * time.Second,
-			AllAck: true, Priority: math.MaxInt32, MoveAfter: time.Minute,
+			AllAck: true, Priority: math.MaxInt32, MoveAfter: time.Minute, Compression: compression.Auto,
 		},
 		Names: registration.Config{
 			Period: 30 * time.Second, Timeout: 24 * time.Second, ForceRegister: true, NotActive: 10 * time.Second, SplitSize: 800,

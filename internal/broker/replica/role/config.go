@@ -3,7 +3,11 @@
 
 package role
 
-import "time"
+import (
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/compression"
+)
 
 // Kind is the value of brokerRole.
 type Kind string
@@ -48,6 +52,9 @@ type Config struct {
 	Heartbeat  time.Duration `rmq:"haSendHeartbeatInterval,ms,min=1"` // without data, a master sends a heartbeat
 	Idle       time.Duration `rmq:"haHousekeepingInterval,ms,min=1"`  // without anything received, both sides close the connection
 	MasterAddr string        `rmq:"haMasterAddress,restart"`          // host:port for slaves, instead of the one that the master has registered
+
+	// Compression decides whether the traffic with other servers is compressed, see compression.Side.
+	Compression compression.Mode `rmq:"replicationCompression,oneof=auto|on|off,restart"`
 
 	CheckOffsets bool `rmq:"offsetCheckInSlave"` // a slave corrects offsets outside its queues like a master
 }
