@@ -7,11 +7,10 @@ package segmentfile
 
 import (
 	"encoding/binary"
-	"hash/crc32"
-	"math/bits"
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/disk/archive"
+	"github.com/goddard-mq/goddard/internal/disk/bitflip"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
@@ -36,25 +35,15 @@ func (r Reader) Remains(at archive.Span) ([]byte, error) {
 	return data, nil
 }
 
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
 // Mend returns the records of a block in which exactly one bit has flipped, wherever it is. It reports false after other damage.
-//
-// A CRC is linear, so the difference between the stored and the computed checksum depends only on the position of the
-// bit. With CRC-32C, it differs for each position within 256 MiB, and two flipped bits never look like one.
 func Mend(block []byte) (records []byte, ok bool) {
 	const sizeBytes = 4
 	if len(block) < headBytes {
 		return nil, false
 	}
 	covered := slices.Concat(block[:sizeBytes], block[headBytes:])
-	difference := crc32.Checksum(covered, castagnoli) ^ binary.BigEndian.Uint32(block[sizeBytes:])
-	if bits.OnesCount32(difference) > 1 { // Otherwise the bit is in the checksum itself.
-		bit, found := flippedBit(difference, 8*int64(len(covered)))
-		if !found {
-			return nil, false
-		}
-		covered[bit/8] ^= 1 << (bit % 8)
+	if !bitflip.Correct(covered, binary.BigEndian.Uint32(block[sizeBytes:])) {
+		return nil, false
 	}
 	// Larger damage can look like one bit by chance. The checksums of the bodies then show it.
 	records = covered[sizeBytes:]
@@ -63,18 +52,6 @@ func Mend(block []byte) (records []byte, ok bool) {
 		return nil, false
 	}
 	return records, true
-}
-
-// flippedBit returns which of count bits changes a checksum by a difference.
-func flippedBit(difference uint32, count int64) (bit int64, found bool) {
-	change := uint32(1)
-	for bit = count - 1; bit >= 0; bit-- {
-		change = change>>1 ^ (change&1)*crc32.Castagnoli
-		if change == difference {
-			return bit, true
-		}
-	}
-	return 0, false
 }
 
 // IntactRecords returns those records in a damaged block whose layout and body are right, and that fits accepts. It calls
