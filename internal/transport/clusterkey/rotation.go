@@ -139,7 +139,7 @@ func (k *Key) reload() error {
 		return slices.ContainsFunc(r.accepted, func(p *keyPair) bool { return o.public.Equal(p.public) })
 	})
 	if len(removed) == len(old.accepted) && !returns {
-		return fmt.Errorf("%s has a new key that was not in %[1]s%s before, so it applies at the next start: see docs/operate/cluster-key.md#changing-the-key", k.file, nextSuffix)
+		return fmt.Errorf("%s has a new key that was not in %[1]s%s before, so it applies at the next start: see docs/operate/security.md#change-the-cluster-key", k.file, nextSuffix)
 	}
 	r.retired = slices.Concat(old.retired, removed)
 	k.ring.Store(r)

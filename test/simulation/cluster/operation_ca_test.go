@@ -30,7 +30,7 @@ func (w *world) awaitCA() (status *protocol.CAStatus) {
 	return status
 }
 
-// replaceCA takes the steps of docs/operate/tls.md. Rules: the CA changes only by these steps, clients that know only the
+// replaceCA takes the steps of docs/operate/security.md. Rules: the CA changes only by these steps, clients that know only the
 // old CA work until the last step, and then all servers use the new one.
 func replaceCA(w *world, rng *rand.Rand) {
 	var both, last *protocol.CAStatus

@@ -75,7 +75,7 @@ func (w *world) openKey(path string) *clusterkey.Key {
 	return key
 }
 
-// changeKey takes the steps of docs/operate/cluster-key.md. Rule: afterwards, each server accepts only the new key.
+// changeKey takes the steps of docs/operate/security.md#the-cluster-key. Rule: afterwards, each server accepts only the new key.
 func changeKey(w *world, rng *rand.Rand) {
 	own, text := w.keyFile(operatorHost), fmt.Sprintf("%016x%016x", rng.Uint64(), rng.Uint64())
 	w.writeKey(own+"-next", text)
