@@ -6,8 +6,10 @@ package backup
 // This file decides whether the objects with messages are stored compressed, and which stored ones a backup may use.
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/disk/archive"
@@ -21,13 +23,20 @@ type shelf struct {
 	compress bool
 	// whole has the objects that earlier backups refer to, and those that this backup has found to be intact.
 	whole map[archive.Ref]bool
+	// stems has the names of the segments that earlier backups refer to, without their hashes.
+	stems map[string]bool
 }
 
 func openShelf(ctx context.Context, a *archive.Archive, compress bool) (*shelf, error) {
-	s := &shelf{archive: a, compress: compress, whole: map[archive.Ref]bool{}}
+	s := &shelf{archive: a, compress: compress, whole: map[archive.Ref]bool{}, stems: map[string]bool{}}
 	return s, eachBackup(ctx, a, func(l *Listed) error {
 		for _, o := range l.Manifest.objects() {
 			s.whole[o.Ref] = true
+		}
+		for _, g := range l.Manifest.Groups {
+			for _, ref := range slices.Concat(g.Compacted, g.Segments) {
+				s.stems[stemOfName(ref.Name)] = true
+			}
 		}
 		return nil
 	})
@@ -93,28 +102,47 @@ func (s *shelf) byStem(ctx context.Context, dir string) (map[string]archive.Ref,
 	have := map[string]archive.Ref{}
 	err := s.archive.ListReadable(ctx, dir, func(ref archive.Ref) {
 		if archive.HasHash(ref.Name) {
-			have[ref.Name[:strings.LastIndexByte(ref.Name, '-')+1]] = ref
+			have[stemOfName(ref.Name)] = ref
 		}
 	})
 	return have, err
 }
 
-// findSegment returns the stored copy of a segment with a stem and a size. have is the result of byStem.
+// findSegment returns the stored copy of a segment with a stem and a size. have is the result of byStem. It finds none
+// while a form is lost that an earlier backup refers to, so that putSegment heals it.
 func (s *shelf) findSegment(ctx context.Context, have map[string]archive.Ref, stem string, size int64) (ref archive.Ref, found bool, err error) {
-	if plain := have[stem]; plain.Size == size+int64(single(archive.State, nil).Len()) {
+	plain := have[stem]
+	hasPlain := plain.Size == size+int64(single(archive.State, nil).Len())
+	compressed, hasCompressed := have[archive.CompressedStem(stem)]
+	needsCompressed := s.stems[archive.CompressedStem(stem)]
+	if hasCompressed && (needsCompressed || (s.compress && !hasPlain)) {
+		if hasCompressed, err = s.isWhole(ctx, compressed, archive.State); err != nil {
+			return ref, false, err
+		}
+	}
+	switch {
+	case (s.stems[stem] && !hasPlain) || (needsCompressed && !hasCompressed):
+		return ref, false, nil
+	case hasPlain:
 		return plain, true, nil
 	}
-	if ref, found = have[archive.CompressedStem(stem)]; found {
-		found, err = s.mayUse(ctx, ref, archive.State)
-	}
-	return ref, found, err
+	return compressed, hasCompressed && s.compress, nil
 }
 
-// putSegment stores a segment. If an earlier backup refers to its plain form, it stores that form, which heals that backup.
-func (s *shelf) putSegment(ctx context.Context, stem string, content []byte) (archive.Ref, error) {
+// putSegment stores a segment in each form that an earlier backup refers to, which heals that backup. If this backup can
+// use none of them, it also stores its own form.
+func (s *shelf) putSegment(ctx context.Context, stem string, content []byte) (ref archive.Ref, err error) {
 	b := single(archive.State, content)
-	if s.whole[archive.Ref{Name: b.Name(stem), Size: int64(b.Len())}] {
-		return s.archive.Put(ctx, stem, b)
+	asPlain := s.stems[stem] || !s.compress
+	if asPlain {
+		ref, err = s.archive.Put(ctx, stem, b)
 	}
-	return s.put(ctx, stem, b)
+	if err != nil || (asPlain && !s.stems[archive.CompressedStem(stem)]) {
+		return ref, err
+	}
+	compressed, err := s.archive.PutCompressed(ctx, stem, b)
+	return cmp.Or(ref, compressed), err
 }
+
+// stemOfName returns the name of an object without its hash.
+func stemOfName(name string) string { return name[:strings.LastIndexByte(name, '-')+1] }

@@ -107,6 +107,25 @@ func TestPlainSegmentIsUsedAndHealedAfterTheUpgrade(t *testing.T) {
 	}
 }
 
+func TestEitherOfTwoFormsIsHealed(t *testing.T) {
+	s := newShelfTest(t)
+	compressed, plain := s.put("a", true), s.put("a", false)
+	s.record(compressed)
+	s.record(plain)
+	for _, compress := range []bool{true, false} {
+		for _, lost := range []archive.Ref{compressed, plain} {
+			s.check(s.archive.Delete(t.Context(), lost.Name))
+			if s.finds("a", compress) {
+				t.Errorf("the loss of %s is not noticed", lost.Name)
+			}
+			used := s.put("a", compress)
+			if _, err := s.archive.Read(t.Context(), lost, archive.State); err != nil || used != plain || !s.finds("a", compress) {
+				t.Errorf("after the loss of %s, the backup uses %s, and the object has the error %v", lost.Name, used.Name, err)
+			}
+		}
+	}
+}
+
 func TestPruningOfPlainAndCompressedObjects(t *testing.T) {
 	s := newShelfTest(t)
 	twin, plain := s.put("a", true), s.put("a", false)
