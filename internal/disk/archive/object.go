@@ -68,7 +68,7 @@ const (
 // newestVersion returns the highest version of a kind. The other objects stay plain, because clusters of all versions
 // that share an archive must read them.
 func (k Kind) newestVersion() byte {
-	if k == Log || k == State || k == Topic {
+	if k == Log || k == State || k == Topic || k == Segment {
 		return compressedVersion
 	}
 	return plainVersion

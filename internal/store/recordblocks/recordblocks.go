@@ -126,10 +126,15 @@ func (w *Writer) Reset(kind archive.Kind) {
 
 // Add appends a block of records. hashes is the result of AppendHashes for all of them.
 func (w *Writer) Add(records []byte, hashes []uint32, run Run) {
+	w.List(w.Out.Add(records), hashes, run)
+}
+
+// List is like Add for records that the caller has appended to Out.
+func (w *Writer) List(at archive.Span, hashes []uint32, run Run) {
 	for _, hash := range hashes {
 		w.entries = append(w.entries, uint64(hash)<<32|uint64(len(w.Index.Blocks)))
 	}
-	w.Index.Blocks = append(w.Index.Blocks, Block{w.Out.Add(records), run})
+	w.Index.Blocks = append(w.Index.Blocks, Block{at, run})
 }
 
 // BucketBytes returns the size of the hash table so far. Messages with many keys can have more entries than bytes.

@@ -27,6 +27,8 @@ type Index struct {
 	Owners  []Owner              `json:"ranges"`
 	// Positions has the physical offsets of the first and the last record of each block.
 	Positions []Positions `json:"positions"`
+	// Unpacked has the size that each block would have in plain form, or 0 if it has that form. It is empty if all do.
+	Unpacked []int64 `json:"unpacked,omitempty"`
 }
 
 // Owner is the range to which blocks belong.
@@ -69,6 +71,9 @@ func decodeIndex(content []byte) (*Index, error) {
 	}
 	if len(x.Buckets) == 0 || len(x.Positions) != len(x.Blocks) {
 		return nil, fmt.Errorf("its index has %d buckets, %d blocks and %d positions", len(x.Buckets), len(x.Blocks), len(x.Positions))
+	}
+	if len(x.Unpacked) != 0 && len(x.Unpacked) != len(x.Blocks) {
+		return nil, fmt.Errorf("its index has %d blocks and %d unpacked sizes", len(x.Blocks), len(x.Unpacked))
 	}
 	for i, b := range x.Blocks {
 		if b.Run.Queue < 0 || int(b.Run.Queue) >= len(x.Owners) || b.Run.First < 0 || b.Run.First >= b.Run.Next {

@@ -6,11 +6,7 @@ package segmentfile
 // This file gets what it can out of a damaged block of records.
 
 import (
-	"encoding/binary"
-	"slices"
-
 	"github.com/goddard-mq/goddard/internal/disk/archive"
-	"github.com/goddard-mq/goddard/internal/disk/bitflip"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
@@ -35,40 +31,61 @@ func (r Reader) Remains(at archive.Span) ([]byte, error) {
 	return data, nil
 }
 
-// Mend returns the records of a block in which exactly one bit has flipped, wherever it is. It reports false after other damage.
+// Mend returns the records of a block in whose parts at most one bit each has flipped. It reports false after other damage.
 func Mend(block []byte) (records []byte, ok bool) {
-	const sizeBytes = 4
-	if len(block) < headBytes {
-		return nil, false
-	}
-	covered := slices.Concat(block[:sizeBytes], block[headBytes:])
-	if !bitflip.Correct(covered, binary.BigEndian.Uint32(block[sizeBytes:])) {
-		return nil, false
+	for !ok || len(block) > 0 {
+		var content []byte
+		var size int
+		if content, size, ok = archive.MendBlock(block); !ok || len(records) > archive.MaxObject {
+			return nil, false
+		}
+		records = append(records, content...)
+		block = block[size:]
 	}
 	// Larger damage can look like one bit by chance. The checksums of the bodies then show it.
-	records = covered[sizeBytes:]
-	rightSize := int64(binary.BigEndian.Uint32(covered)) == int64(len(records))
-	if !rightSize || EachRecord(records, func([]byte, *message.Record) error { return nil }) != nil {
+	if EachRecord(records, func([]byte, *message.Record) error { return nil }) != nil {
 		return nil, false
 	}
 	return records, true
 }
 
 // IntactRecords returns those records in a damaged block whose layout and body are right, and that fits accepts. It calls
-// fits in the order of the block. follows is true for a record that directly follows one that was accepted.
+// fits in the order of the block. follows is true for a record that directly follows one that was accepted. A damaged
+// compressed part loses all its records.
 //
 // Only the checksum of the block covers the other fields of a record, so a copy from another broker is better.
 func IntactRecords(block []byte, fits func(r *message.Record, follows bool) bool) (records []byte) {
 	var r message.Record
 	follows := false
-	for at := headBytes; at < len(block); {
-		size := intactAt(block[at:], &r)
-		follows = size > 0 && fits(&r, follows)
-		if follows {
-			records = append(records, block[at:at+size]...)
+	offer := func(encoded []byte, r *message.Record) error {
+		if follows = fits(r, follows); follows {
+			records = append(records, encoded...)
 		}
-		if size == 0 { // A record with a damaged body is passed as a whole, because a body can look like records.
-			if n, err := message.DecodeRecord(block[at:], &r, false); err == nil {
+		return nil
+	}
+	frameEnd := 0 // is where a damaged compressed part claims to end; what looks like a record in it is none
+	for at := 0; at < len(block) && len(records) <= archive.MaxObject; {
+		rest := block[at:]
+		if archive.LooksCompressed(rest) {
+			if content, size, ok := archive.MendBlock(rest); ok && EachRecord(content, offer) == nil {
+				at += size
+				frameEnd = 0
+				continue
+			}
+			if size := archive.BlockSize(rest); size <= int64(len(rest)) {
+				frameEnd = at + int(size)
+			}
+		}
+		size := 0
+		if at >= frameEnd {
+			size = intactAt(rest, &r)
+		}
+		if size > 0 {
+			_ = offer(rest[:size], &r)
+		} else {
+			follows = false
+			// A record with a damaged body is passed as a whole, because a body can look like records.
+			if n, err := message.DecodeRecord(rest, &r, false); err == nil && at >= frameEnd {
 				size = n
 			}
 		}

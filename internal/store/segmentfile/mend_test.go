@@ -84,7 +84,10 @@ func FuzzDamagedBlock(f *testing.F) {
 	block, _ := exampleBlock()
 	f.Add(block)
 	f.Add(block[:200])
+	compressed, _ := compressedBlock(3, 0)
+	f.Add(compressed)
 	f.Fuzz(func(t *testing.T, block []byte) {
+		_, _ = readerOf(block).Near(archive.Span{Size: int64(len(block))}, Positions{0, 1000}, 500)
 		mended, _ := Mend(block)
 		intact := IntactRecords(block, func(*message.Record, bool) bool { return true })
 		if err := EachRecord(slices.Concat(mended, intact), func([]byte, *message.Record) error { return nil }); err != nil {

@@ -100,19 +100,6 @@ func (r Reader) Index() (*Index, error) {
 	return x, nil
 }
 
-// Block returns the content of a block of records or of a bucket, after it has verified the checksum.
-func (r Reader) Block(at archive.Span) ([]byte, error) {
-	data, err := r.Bytes(at)
-	if err != nil {
-		return nil, err
-	}
-	content, err := archive.DecodeBlock(data)
-	if err != nil {
-		return nil, fmt.Errorf("%w: block at byte %d: %w", ErrDamaged, at.Offset, err)
-	}
-	return content, nil
-}
-
 // Bytes returns a part of the file as it is.
 func (r Reader) Bytes(at archive.Span) ([]byte, error) {
 	if at.Offset < 0 || at.Size < 0 || at.Size > archive.MaxObject || at.Offset > r.Size-at.Size {
@@ -127,8 +114,8 @@ func (r Reader) Bytes(at archive.Span) ([]byte, error) {
 	return data, nil
 }
 
-// Salvage calls use for each intact block of records that it finds without the index. It stops at the first block whose
-// size is unreadable or impossible.
+// Salvage calls use for each intact block of records, or part of one, that it finds without the index. It stops at the first
+// whose size is unreadable or impossible.
 func (r Reader) Salvage(use func(records []byte) error) error {
 	for at := (archive.Span{Offset: headerBytes}); at.Offset < r.Size; at.Offset += at.Size {
 		head, err := r.Bytes(archive.Span{Offset: at.Offset, Size: headBytes})
@@ -137,7 +124,7 @@ func (r Reader) Salvage(use func(records []byte) error) error {
 		} else if err != nil {
 			return err
 		}
-		at.Size = headBytes + int64(binary.BigEndian.Uint32(head))
+		at.Size = archive.BlockSize(head)
 		content, err := r.Block(at)
 		if err == nil && EachRecord(content, func([]byte, *message.Record) error { return nil }) == nil && len(content) > 0 {
 			err = use(content)

@@ -100,6 +100,8 @@ type BackupContents struct {
 	Objects []BackupArchived `json:"objects"` // with messages of tiered topics
 	// Segments has the files with wanted messages that have outlived the log, the oldest first. The name of each is a hash.
 	Segments []BackupArchived `json:"segments,omitempty"`
+	// Format is the data format that the segments need, if it can be above that of the records. Otherwise it is 0.
+	Format int `json:"format,omitempty"`
 	// Lost describes the messages that the broker lacks.
 	Lost []string `json:"lost,omitempty"`
 }

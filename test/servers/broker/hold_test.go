@@ -31,6 +31,7 @@ const oneDay = 24 * time.Hour
 // holding gives a broker the default holds, and lets it remove expired files at any hour.
 func holding(c *broker.Config) {
 	smallLogFiles(c)
+	c.Store.CompressAfter = -time.Second // The tests fill disks with bodies that would shrink to nothing.
 	r := &c.Store.Retention
 	r.HoldUnread, r.UnreadReserved, r.Interval, r.LogPause = true, 14*oneDay, time.Second, 0
 	r.DeleteWhen = "0;1;2;3;4;5;6;7;8;9;10;11;12;13;14;15;16;17;18;19;20;21;22;23"

@@ -417,8 +417,12 @@ func TestMovesSurvivePowerCuts(t *testing.T) {
 	for cut := 1; cut < 150; cut += step {
 		virtual.Run(t, fmt.Sprint(cut), func(t *testing.T) {
 			b := startOnDisk(t, func(c *broker.Config) { c.Store.Retention.ReservedBytes = 1 << 20 })
+			if cut%4 < 2 {
+				b.set(compressAtOnce)
+			}
 			old, group := b.backlog(40, 1000)
 			b.turnOver()
+			b.hasCompressedSegments(cut%4 < 2)
 			b.set(func(c *broker.Config) { c.Store.Retention.ReservedBytes = 0 })
 			fresh, _ := b.backlog(100, 1000)
 			b.offer(b.filler, 100, 8000)

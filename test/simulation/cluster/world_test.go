@@ -96,6 +96,7 @@ func newWorld(t *testing.T, p *plan, h *history) *world {
 		settings: map[string]string{ // small files, so that a minute of traffic fills many
 			"mappedFileSizeCommitLog": "65536", "maxMessageSize": "16384", "mappedFileSizeConsumeQueue": "2000", "mappedFileSizeTimerLog": "52000",
 			"maxHashSlotNum": "100", "maxIndexNum": "1000", "preallocateBytes": "4096", "tailCacheBytes": "65536",
+			"compressLogAfter":  "-1", // See the feature compressed.
 			"messageDelayLevel": "1s 2s 3s 4s 5s 20s",
 			"deleteWhen":        time.Now().Add(12 * time.Hour).Format("15"),
 		},

@@ -114,6 +114,7 @@ func (s *Source) Begin(ctx context.Context, req *protocol.BeginBackupHeader) (*p
 	if err := s.d.Describe(snapshot); err != nil {
 		return nil, err
 	}
+	snapshot.Format = max(snapshot.Format, contents.Format)
 	return snapshot, s.keep(snapshot.ID, packed)
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/store/segmentfile"
 	"github.com/goddard-mq/goddard/internal/vsync"
@@ -81,6 +82,9 @@ func (s *Segments) backup(to *state.Backup) {
 	for _, g := range listed.all() {
 		if needed[g] {
 			to.Contents.Segments = append(to.Contents.Segments, protocol.BackupArchived{Name: g.digest, Size: g.size})
+			if g.compressed {
+				to.Contents.Format = dataformat.V11
+			}
 		}
 	}
 }

@@ -22,6 +22,18 @@ func (s *Segments) records(b *block) ([]byte, error) {
 	return records, err
 }
 
+// recordsNear is like records, but may leave out all records but the one at a physical offset.
+func (s *Segments) recordsNear(b *block, position int64) (records []byte, err error) {
+	err = segmentfile.Use(s.d.FS, b.segment.path, func(r segmentfile.Reader) error {
+		records, err = r.Near(b.at, b.positions, position)
+		return err
+	})
+	if isDamage(err) {
+		return s.records(b)
+	}
+	return records, err
+}
+
 // readBlock is like records. mended is true if it has corrected a flipped bit, so that the segment must be rewritten.
 func (s *Segments) readBlock(b *block) (records []byte, mended bool, err error) {
 	records, damage := s.shelf.read(b.segment, b.at)

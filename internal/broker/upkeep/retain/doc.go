@@ -47,6 +47,12 @@
 // small ones (rewrite.go). While space is short, it rewrites sooner. It saves the catalog first, so a start never finds a
 // range whose segments it has removed.
 //
+// # Compression
+//
+// A block is compressed when its messages are older than compressLogAfter, or the disk is half full (compress.go). A segment
+// with plain blocks is rewritten once that holds for all of them. Nothing unpacks a segment, because Java reads none.
+// Backlogs and size limits count uncompressed bytes, so that all replicas agree. Disk levels count the bytes of the files.
+//
 // # Holes
 //
 // A broker has holes if it is new, if it had to remove a file before the master, or after damage. It fetches the missing

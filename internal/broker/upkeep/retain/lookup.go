@@ -96,7 +96,7 @@ type recentBlocks struct {
 	next   int // is the index that is replaced next
 }
 
-// loadedBlock is a block with its verified records, which are never modified.
+// loadedBlock is a block with its verified records, or with a part of them. They are never modified.
 type loadedBlock struct {
 	*block
 	records []byte

@@ -167,8 +167,8 @@ func (s *Segments) seek(r Range, in span, ms, position int64) (int64, error) {
 }
 
 // eachWithHash calls use for the visible records of a segment that may have a hash, and for others in their blocks. A
-// record can come twice, because lite topics have copies.
-func (s *Segments) eachWithHash(g *segment, hash uint32, use func(e *entry)) error {
+// record can come twice, because lite topics have copies. load reads a block, or the part of it that matters.
+func (s *Segments) eachWithHash(g *segment, hash uint32, load func(*block) ([]byte, error), use func(e *entry)) error {
 	bucket, err := s.shelf.read(g, recordblocks.BucketOf(g.buckets, hash))
 	numbers := recordblocks.BlocksIn(bucket, hash, len(g.blocks))
 	switch {
@@ -194,7 +194,7 @@ func (s *Segments) eachWithHash(g *segment, hash uint32, use func(e *entry)) err
 			}
 			continue
 		}
-		records, err := s.records(b)
+		records, err := load(b)
 		if err != nil {
 			return err
 		}
@@ -214,9 +214,10 @@ func (s *Segments) record(physicalOffset int64) ([]byte, error) {
 	if found := s.recentRecord(physicalOffset); found != nil {
 		return found, nil
 	}
+	load := func(b *block) ([]byte, error) { return s.recordsNear(b, physicalOffset) }
 	return retrying(func() (found []byte, err error) {
 		for _, g := range s.shelf.around(physicalOffset) {
-			fault := s.eachWithHash(g, recordblocks.PositionHash(physicalOffset), func(e *entry) {
+			fault := s.eachWithHash(g, recordblocks.PositionHash(physicalOffset), load, func(e *entry) {
 				if e.record.PhysicalOffset == physicalOffset {
 					found = slices.Clone(e.bytes)
 				}
@@ -270,7 +271,7 @@ func (s *Segments) matches(q tier.Query) (matches []match, err error) {
 		if full && segments[0].last < matches[len(matches)-1].position {
 			break
 		}
-		err = s.eachWithHash(segments[0], hash, func(e *entry) {
+		err = s.eachWithHash(segments[0], hash, s.records, func(e *entry) {
 			r := &e.record
 			inTime := q.Begin <= r.StoreTimestamp && r.StoreTimestamp <= q.End
 			if inTime && r.PhysicalOffset < q.Before && string(r.Topic) == q.Topic && recordblocks.HasKey(r, q.Key) {

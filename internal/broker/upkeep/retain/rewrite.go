@@ -33,8 +33,9 @@ const (
 type needed struct {
 	*segment
 	blocks []*block
-	bytes  int64 // is the size of the needed messages
-	all    int64 // is the size of all its messages
+	bytes  int64 // is the size of the needed messages in the file
+	plain  int64 // is bytes without compression
+	all    int64 // is the size of all its messages in the file
 	// faulty is true if the file has a damaged part, or a block that another segment has too.
 	faulty bool
 }
@@ -46,19 +47,20 @@ func (s *Segments) neededOf(g *segment) *needed {
 		b := &g.blocks[i]
 		n.all += b.at.Size
 		r := s.catalog.get(b.owner.Name())
-		switch bytes := b.bytesIn(r.First, b.Next); { // See upToLog for blocks behind r.Next.
+		switch bytes := b.storedIn(r.First, b.Next); { // See upToLog for blocks behind r.Next.
 		case r.ID != b.owner.ID || bytes == 0:
 		case !s.shelf.uses(b):
 			n.faulty = true
 		default:
 			n.blocks = append(n.blocks, b)
 			n.bytes += bytes
+			n.plain += b.bytesIn(r.First, b.Next)
 		}
 	}
 	return n
 }
 
-// freeSpace removes the segments that are not needed, and rewrites those that are wasteful, faulty or small.
+// freeSpace removes the segments that are not needed, and rewrites those that are wasteful, faulty, small or to be compressed.
 func (s *Segments) freeSpace(ctx context.Context, round *retention.Round) error {
 	r := &s.rounds
 	version := s.catalog.version.Load() + s.shelf.version.Load()
@@ -66,7 +68,8 @@ func (s *Segments) freeSpace(ctx context.Context, round *retention.Round) error 
 	// It also waits for the master's log, unless segments from before a long absence leave no room for that.
 	space := s.shortSpace(round)
 	trusted := s.leads.Load() || s.master.Load() != nil || (space > 0 && s.catalog.copied.Load())
-	if s.Bytes() == 0 || !trusted || (version == r.checked && space == r.checkedSpace && !r.hasDamaged()) {
+	unchanged := version == r.checked && space == r.checkedSpace && !r.hasDamaged()
+	if s.Bytes() == 0 || !trusted || (unchanged && !slices.ContainsFunc(s.shelf.all(), s.awaitsCompression)) {
 		return nil
 	}
 	var all []*needed
@@ -81,7 +84,7 @@ func (s *Segments) freeSpace(ctx context.Context, round *retention.Round) error 
 		share = shortShare
 	}
 	var unused []*segment
-	var wasteful, small []*needed
+	var wasteful, plain, small []*needed
 	before := r.unneeded
 	r.unneeded = map[*segment]bool{}
 	for _, n := range all {
@@ -98,14 +101,17 @@ func (s *Segments) freeSpace(ctx context.Context, round *retention.Round) error 
 			unused = append(unused, g)
 		case r.unneeded[g]:
 			wasteful = append(wasteful, n)
-		case g.size < s.d.SegmentBytes()/smallShare:
+		case s.awaitsCompression(g):
+			plain = append(plain, n)
+		case g.plainSize < s.d.SegmentBytes()/smallShare:
 			small = append(small, n)
 		}
 	}
 	if len(small) >= 2*joinCount {
-		slices.SortFunc(small, func(a, b *needed) int { return cmp.Compare(a.size, b.size) })
+		slices.SortFunc(small, func(a, b *needed) int { return cmp.Compare(a.plainSize, b.plainSize) })
 		wasteful = append(wasteful, small[:len(small)-joinCount]...)
 	}
+	wasteful = append(wasteful, plain...) // They come last, because after an upgrade they can take many rounds.
 	if len(r.unneeded)+len(wasteful) == 0 {
 		r.checked = version
 		r.checkedSpace = space
@@ -169,9 +175,9 @@ func (s *Segments) keepsDeleted() bool { return s.store.Load().Removals().State(
 // rewriteAll rewrites segments in batches, each of which makes about one new segment.
 func (s *Segments) rewriteAll(ctx context.Context, round *retention.Round, list []*needed) error {
 	for began := time.Now(); len(list) > 0 && time.Since(began) < rewriteTime; {
-		count, bytes := 1, list[0].bytes
-		for ; count < len(list) && bytes+list[count].bytes <= s.d.SegmentBytes(); count++ {
-			bytes += list[count].bytes
+		count, bytes := 1, list[0].plain
+		for ; count < len(list) && bytes+list[count].plain <= s.d.SegmentBytes(); count++ {
+			bytes += list[count].plain
 		}
 		if err := s.rewrite(ctx, list[:count]); err != nil && !errors.Is(err, errChanged) {
 			return err
@@ -199,6 +205,7 @@ func (s *Segments) rewrite(ctx context.Context, batch []*needed) (err error) {
 		}
 	}()
 	w := s.newWriter(movePercent, func(g *segment) { added = append(added, g) })
+	w.alwaysCompress = slices.ContainsFunc(old, func(g *segment) bool { return g.compressed || s.awaitsCompression(g) })
 	for _, b := range blocks {
 		r := s.catalog.get(b.owner.Name())
 		if r.ID != b.owner.ID || b.Next <= r.First {

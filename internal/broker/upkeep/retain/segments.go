@@ -161,6 +161,9 @@ func (s *Segments) close() error {
 // Bytes implements retention.Segments.
 func (s *Segments) Bytes() int64 { return s.shelf.bytes.Load() }
 
+// PlainBytes returns the size that the segments would have without compression.
+func (s *Segments) PlainBytes() int64 { return s.shelf.plain.Load() }
+
 // SharedBytes implements retention.Segments.
 func (s *Segments) SharedBytes() int64 { return s.shared.Load() }
 
@@ -182,6 +185,7 @@ func (s *Segments) Verdict() *diskshare.Verdict { return s.verdict.Load() }
 // Status describes the segments of a broker. The counters begin at its start.
 type Status struct {
 	Files, Bytes int64
+	PlainBytes   int64 // is Bytes without compression
 	// MovedBytes were copied from the log, RewrittenBytes from other segments, and FetchedBytes from other brokers.
 	MovedBytes, RewrittenBytes, FetchedBytes int64
 	// DamagedBlocks counts the blocks that could not be read, and IncompleteQueues those with a hole at present.
@@ -193,6 +197,7 @@ func (s *Segments) Status() Status {
 	return Status{
 		Files:            s.shelf.count(),
 		Bytes:            s.Bytes(),
+		PlainBytes:       s.PlainBytes(),
 		MovedBytes:       s.stats.moved.Load(),
 		RewrittenBytes:   s.stats.rewritten.Load(),
 		FetchedBytes:     s.stats.fetched.Load(),

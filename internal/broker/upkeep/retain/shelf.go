@@ -31,12 +31,19 @@ type segment struct {
 	number      int64
 	path        string
 	size        int64
+	plainSize   int64 // is the size that the file would have without compression
 	recordBytes int64 // is the part of size that the blocks of records take
 	digest      string
 	first, last int64 // are the lowest and the highest physical offset of its records
 	blocks      []block
 	buckets     []archive.Span
 	topics      map[string]bool // has the topics of its records
+
+	// compressed is true if a block is stored in parts, which needs data format 11.
+	compressed bool
+	// hasPlain is true if a block with records is not. newestPlain is then the highest store time of such blocks, in ms.
+	hasPlain    bool
+	newestPlain int64
 }
 
 // block is a block of records.
@@ -45,25 +52,40 @@ type block struct {
 	segment   *segment
 	owner     *owner
 	at        archive.Span
+	plainSize int64 // is at.Size without compression
 	positions positions
 }
 
-// bytesIn returns about how many bytes of a block belong to the queue offsets [from, to).
-func (b *block) bytesIn(from, to int64) int64 {
+// bytesIn returns about how many uncompressed bytes of a block belong to the queue offsets [from, to).
+func (b *block) bytesIn(from, to int64) int64 { return b.share(b.plainSize, from, to) }
+
+// storedIn is like bytesIn for the bytes in the file.
+func (b *block) storedIn(from, to int64) int64 { return b.share(b.at.Size, from, to) }
+
+func (b *block) share(bytes, from, to int64) int64 {
 	count := min(b.Next, to) - max(b.First, from)
 	if count <= 0 {
 		return 0
 	}
-	return max(int64(float64(b.at.Size)*float64(count)/float64(b.Next-b.First)), 1)
+	return max(int64(float64(bytes)*float64(count)/float64(b.Next-b.First)), 1)
 }
 
 func newSegment(number int64, path string, size int64, x *index) *segment {
 	g := &segment{number: number, path: path, size: size, first: math.MaxInt64, last: -1, buckets: x.Buckets, topics: map[string]bool{}}
 	g.digest = x.Digest()
+	g.plainSize = size
 	g.blocks = make([]block, len(x.Blocks))
 	for i, b := range x.Blocks {
 		at := x.Positions[i]
-		g.blocks[i] = block{Run: b.Run, segment: g, owner: &x.Owners[b.Run.Queue], at: b.At, positions: at}
+		g.blocks[i] = block{Run: b.Run, segment: g, owner: &x.Owners[b.Run.Queue], at: b.At, plainSize: b.At.Size, positions: at}
+		if len(x.Unpacked) > 0 && x.Unpacked[i] > 0 {
+			g.blocks[i].plainSize = x.Unpacked[i]
+			g.plainSize += x.Unpacked[i] - b.At.Size
+			g.compressed = true
+		} else if at.First >= 0 {
+			g.hasPlain = true
+			g.newestPlain = max(g.newestPlain, b.Run.LastTime)
+		}
 		g.recordBytes += b.At.Size
 		if at.First >= 0 {
 			g.first = min(g.first, at.First)
@@ -89,6 +111,7 @@ type shelf struct {
 	fs      vfs.FS
 	dirs    []string // are the directories that can have segments
 	bytes   atomic.Int64
+	plain   atomic.Int64 // is bytes without compression
 	number  atomic.Int64 // is the highest number that a file has had
 	version atomic.Int64 // counts the changes
 
@@ -206,6 +229,7 @@ func (h *shelf) replace(old, added []*segment) {
 		}
 		delete(h.segments, g.number)
 		h.bytes.Add(-g.size)
+		h.plain.Add(-g.plainSize)
 		for i := range g.blocks {
 			changed[g.blocks[i].owner.ID] = nil
 		}
@@ -213,6 +237,7 @@ func (h *shelf) replace(old, added []*segment) {
 	for _, g := range added {
 		h.segments[g.number] = g
 		h.bytes.Add(g.size)
+		h.plain.Add(g.plainSize)
 		for i := range g.blocks {
 			b := &g.blocks[i]
 			changed[b.owner.ID] = append(changed[b.owner.ID], b)
@@ -355,7 +380,7 @@ func uncovered(blocks []*block, rest span) (parts []span) {
 	return parts
 }
 
-// bytesIn returns about how many bytes the blocks of a range have for a span.
+// bytesIn returns about how many uncompressed bytes the blocks of a range have for a span.
 func (h *shelf) bytesIn(id int64, s span) (bytes int64) {
 	for _, b := range h.blocksFrom(id, s.from) {
 		if b.First >= s.to {

@@ -5,6 +5,7 @@ package retain
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/store/recordblocks"
@@ -23,10 +24,14 @@ type writer struct {
 	maxPercent int
 	// written is called with each segment that is on disk.
 	written func(*segment)
+	// alwaysCompress overrides the settings, so that the rewrite of a compressed segment does not need more space.
+	alwaysCompress bool
 
 	blocks    recordblocks.Writer
 	owners    []owner
 	positions []positions
+	unpacked  []int64
+	saved     int64 // is how many bytes the compression of the blocks has saved
 	open      openBlock
 }
 
@@ -115,8 +120,9 @@ func (w *writer) continueAt(o owner, offset int64, bytes int) error {
 	return nil
 }
 
+// size returns the size of the segment in plain form, which limits the work of a rewrite and the memory of a salvage.
 func (w *writer) size() int64 {
-	return int64(w.blocks.Out.Len()) + w.blocks.BucketBytes() + ownerBytes*int64(len(w.owners)+len(w.positions))
+	return int64(w.blocks.Out.Len()) + w.saved + w.blocks.BucketBytes() + ownerBytes*int64(len(w.owners)+len(w.positions))
 }
 
 func (w *writer) closeBlock() {
@@ -128,7 +134,10 @@ func (w *writer) closeBlock() {
 		w.owners = append(w.owners, b.owner)
 	}
 	b.run.Queue = int32(len(w.owners) - 1)
-	w.blocks.Add(b.records, b.hashes, b.run)
+	at, unpacked := w.store(b)
+	w.blocks.List(at, b.hashes, b.run)
+	w.unpacked = append(w.unpacked, unpacked)
+	w.saved += cmp.Or(unpacked, at.Size) - at.Size
 	w.positions = append(w.positions, b.positions)
 	*b = openBlock{records: b.records[:0], hashes: b.hashes[:0]}
 }
@@ -141,13 +150,20 @@ func (w *writer) flush() error {
 	}
 	w.blocks.AddBuckets()
 	x := &index{Blocks: w.blocks.Index.Blocks, Buckets: w.blocks.Index.Buckets, Owners: w.owners, Positions: w.positions}
+	if slices.Max(w.unpacked) > 0 {
+		x.Unpacked = w.unpacked
+	}
 	x.AppendTo(&w.blocks.Out)
 	defer func() {
 		w.blocks.Reset(archive.Segment)
-		w.owners, w.positions = nil, nil
+		w.owners, w.positions, w.unpacked = nil, nil, nil
+		w.saved = 0
 	}()
 	content := w.blocks.Out.Bytes()
 	dir, err := w.s.dirFor(int64(len(content)), w.maxPercent)
+	if err == nil && x.Unpacked != nil {
+		err = w.s.d.Format.MarkCompressed()
+	}
 	if err != nil {
 		return err
 	}
