@@ -77,6 +77,7 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 			Gate:   b.gate,
 			Topics: b.topics,
 			Store:  b.store,
+			Role:   b.role,
 			Tier:   b.tier,
 		},
 		timers:       b.timerHandler(),

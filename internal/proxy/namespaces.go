@@ -14,7 +14,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"strconv"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/grpc/metadata"
@@ -23,6 +22,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/transport/response"
+	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -254,10 +254,10 @@ func (s *service) checkHandleNamespace(ctx context.Context, b *remote, d deliver
 }
 
 // viewRecord returns the stored message at an offset of the commit log. If there is none, the error is notFound.
+// The error of a former master that lacks the message is repeatable.
 func viewRecord(ctx context.Context, b *remote, offset int64, notFound error) (*message.Record, error) {
-	req := &remoting.Command{Code: protocol.ViewMessageByID}
-	req.Fields.Add("offset", strconv.FormatInt(offset, 10))
-	resp, err := b.call(ctx, req)
+	view := protocol.ViewRequest{Offset: offset, Conclusive: true}
+	resp, err := b.call(ctx, &remoting.Command{Code: protocol.ViewMessageByID, Header: header.Of(&view)})
 	if resp != nil && resp.Code == protocol.SystemError && !protocol.ErrViewFailed.In(resp.Remark) {
 		return nil, notFound
 	}

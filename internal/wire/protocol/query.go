@@ -50,4 +50,7 @@ type QueryAllTopicsResponse struct {
 type ViewRequest struct {
 	Offset int64  `header:"offset,required"` // in the commit log
 	Topic  string `header:"topic"`
+	// Conclusive lets only a master say that there is no such message. Another broker may not have copied it yet, and
+	// answers SERVICE_NOT_AVAILABLE. RocketMQ has no such field.
+	Conclusive bool `header:"conclusive,omitempty"`
 }

@@ -112,6 +112,30 @@ func testIsolatedMasterDeliversOnce(t *testing.T) {
 	}
 }
 
+// The gRPC endpoint reads a half message before it ends the transaction. A former master may have forwarded the send,
+// and not have the message yet. If it said that there is none, the commit would fail.
+func TestOnlyTheMasterSaysConclusivelyThatAMessageIsMissing(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		g := startReplicas(t, 2)
+		master, follower := g.replicas[0], g.replicas[1]
+		g.accepts(master, "a")
+		for _, c := range []struct {
+			at         *replica
+			conclusive bool
+			want       int32
+		}{
+			{master, true, protocol.SystemError},
+			{follower, true, protocol.ServiceNotAvailable},
+			{follower, false, protocol.SystemError},
+		} {
+			a := c.at.call(protocol.ViewMessageByID, ext{"offset": 1 << 20, "conclusive": c.conclusive})
+			if a.Code != c.want {
+				t.Errorf("broker %d, conclusive %t: %s %s", c.at.id, c.conclusive, protocol.ResponseName(a.Code), a.Remark)
+			}
+		}
+	})
+}
+
 // A transaction is committed at a master that is cut off from the others. The next master does not have the commit. So the old one must
 // accept it again when it becomes the master once more.
 func TestUnconfirmedCommitIsRepeated(t *testing.T) { virtual.Test(t, testUnconfirmedCommitIsRepeated) }

@@ -19,6 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/broker/deferred/delay"
 	"github.com/goddard-mq/goddard/internal/broker/handler"
+	"github.com/goddard-mq/goddard/internal/broker/replica/role"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/retain"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/tier"
@@ -39,6 +40,7 @@ type QueryHandler struct {
 	Gate   router.Gate
 	Topics *topic.Table
 	Store  *store.Store
+	Role   *role.Role
 	Tier   retain.Tiers
 	Groups *groupview.View
 	Levels func() delay.Levels
@@ -168,9 +170,12 @@ func (h *QueryHandler) View(x *remoting.Exchange) (*remoting.Command, error) {
 	if err := reserveRead(x.Context(), &x.Memory, size); err != nil {
 		return nil, err
 	}
+	mayLack := req.Conclusive && !h.Role.Serves(router.SettledMaster)
 	record, err := h.Store.View(at)
 	_, broken := errors.AsType[*message.RecordError](err)
 	switch {
+	case err != nil && mayLack:
+		return nil, role.ErrFollower
 	case errors.Is(err, store.ErrNoMessage), broken, err == nil && len(h.withoutReplaced(record)) == 0:
 		return nil, protocol.Errorf(protocol.SystemError, "%s, %d", protocol.ErrNoMessageAt, req.Offset)
 	case err != nil:
