@@ -66,7 +66,7 @@ resources:
 # Settings, with the keys of docs/reference/configuration.md, such as fileReservedTime: "168".
 config: {}
 
-# The key that keeps other machines out of the cluster, from a Secret that you create. See docs/operate/tls.md.
+# The key that keeps other machines out of the cluster, from a Secret that you create. See docs/start/production.md#kubernetes.
 clusterKey:
   secretName: "" # default: no key
   secretKey: key # its entry in the Secret
