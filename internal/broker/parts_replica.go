@@ -101,6 +101,7 @@ func (b *Broker) createRole(d *Deps, forStore *store.Deps) (err error) {
 		Format:  b.format,
 		Timings: d.timings(),
 		Server:  d.Server,
+		Rack:    d.Rack,
 		Groups:  d.Groups,
 		Copying: d.Copying,
 		Refusal: d.Refusal,

@@ -33,6 +33,7 @@ type Budget struct {
 
 	used     int64
 	small    int64 // of used, in accounts that hold at most SmallBytes
+	coders   int64 // bytes, not in used; see TryCoder
 	users    map[string]*owner
 	holders  []*Account // those that hold bytes
 	parts    []*Part
@@ -90,6 +91,7 @@ func (b *Budget) saturatedLocked(o *owner) bool { return o.held >= b.capacity/2 
 // Snapshot is the state of a budget. Sizes are in bytes.
 type Snapshot struct {
 	Limit, Capacity, Used int64
+	Coders                int64 // not in Used, see TryCoder
 
 	Waiting int      // reservations that wait now
 	Denied  uint64   // reservations that were not granted at once, since the start
@@ -111,6 +113,7 @@ func (b *Budget) Snapshot() Snapshot {
 	}
 	b.mu.Lock()
 	s.Used, s.Waiting, s.Denied, s.Evicted = b.used, b.queue.count+b.queue.overdue, b.denied, b.evicted
+	s.Coders = b.coders
 	for _, a := range b.holders {
 		s.Holders = append(s.Holders, Holder{Kind: a.peer.Kind, Addr: a.peer.Addr, User: a.owner.user, Bytes: a.held})
 	}

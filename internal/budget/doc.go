@@ -6,7 +6,7 @@
 // A [Budget] limits the memory of the whole process. For example, a limit of 600 MiB includes:
 //   - 100 MiB (one sixth) for requests and responses in progress. This amount is called the capacity.
 //   - Another 25 MiB that keep essential traffic working when the capacity is used up: the emergency reserve.
-//   - Fixed shares for caches and tables, see [Part].
+//   - Fixed shares for caches and tables, see [Part], and for the coders of connections, see [Budget.TryCoder].
 //
 // Code must ask the budget for memory before it reads a request or stored messages. It gives the memory back when the
 // peer has received the response. A [Reservation] counts the bytes of one request or response, and an [Account] counts

@@ -9,6 +9,9 @@
 // Another version of the encoder may produce other bytes from the same content. So never compare frames to learn whether
 // their contents are equal.
 //
+// A [Packer] and an [Unpacker] are the two ends of a stream, which remembers earlier content. They belong to one
+// connection, whose owner counts their memory.
+//
 // [Side] decides whether two servers compress their traffic, and a [Gauge] pauses that while it saves little.
 //
 // The bodies that clients compress have RocketMQ's formats, and belong to package message.

@@ -25,6 +25,8 @@ var (
 	heldDesc = prometheus.NewDesc("goddard_memory_held_bytes",
 		"Memory in use, by kind of connection and user. Only the 20 largest series are reported.",
 		[]string{"kind", "user"}, nil)
+	codersDesc = prometheus.NewDesc("goddard_memory_coder_bytes",
+		"Memory of the coders of compressed replication. They may use 1/16 of the memory limit.", nil, nil)
 	waitingDesc = prometheus.NewDesc("goddard_memory_waiting_requests", "Requests that wait for memory.", nil, nil)
 	deniedDesc  = prometheus.NewDesc("goddard_memory_delayed_total", "Reservations of memory that were not granted at once.", nil, nil)
 	closedDesc  = prometheus.NewDesc("goddard_memory_closed_connections_total", "Stalled connections that were closed to free memory.", nil, nil)
@@ -36,7 +38,7 @@ type collector struct{ budget *budget.Budget }
 func Metrics(b *budget.Budget) prometheus.Collector { return collector{b} }
 
 func (collector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{limitDesc, capacityDesc, usedDesc, heldDesc, waitingDesc, deniedDesc, closedDesc} {
+	for _, d := range []*prometheus.Desc{limitDesc, capacityDesc, usedDesc, heldDesc, codersDesc, waitingDesc, deniedDesc, closedDesc} {
 		out <- d
 	}
 }
@@ -49,6 +51,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	gauge(limitDesc, s.Limit)
 	gauge(capacityDesc, s.Capacity)
 	gauge(usedDesc, s.Used)
+	gauge(codersDesc, s.Coders)
 	gauge(waitingDesc, int64(s.Waiting))
 	out <- prometheus.MustNewConstMetric(deniedDesc, prometheus.CounterValue, float64(s.Denied))
 	out <- prometheus.MustNewConstMetric(closedDesc, prometheus.CounterValue, float64(s.Evicted))

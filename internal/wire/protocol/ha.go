@@ -30,11 +30,13 @@ type BrokerHAInfo struct {
 	MasterHAAddr  string `header:"masterHaAddress,omitempty"` // of its port for slaves, host:port
 	MasterAddr    string `header:"masterAddress,omitempty"`   // of its main port
 	MasterFlushed int64  `header:"masterFlushOffset,omitempty"`
-	LogBegin      int64  `header:"masterMinOffset,omitempty"` // start of its commit log. Goddard
-	LogFileSize   int64  `header:"masterFileSize,omitempty"`  // of its commit log, bytes. Goddard
-	Tiered        bool   `header:"tiered,omitempty"`          // the group has messages in a tiered store. Goddard
-	BrokerName    string `header:"brokerName,omitempty"`      // in the response. Goddard
-	LogID         string `header:"logId,omitempty"`           // in the response, see replication.Saved. Goddard
+	LogBegin      int64  `header:"masterMinOffset,omitempty"`        // start of its commit log. Goddard
+	LogFileSize   int64  `header:"masterFileSize,omitempty"`         // of its commit log, bytes. Goddard
+	Tiered        bool   `header:"tiered,omitempty"`                 // the group has messages in a tiered store. Goddard
+	BrokerName    string `header:"brokerName,omitempty"`             // in the response. Goddard
+	LogID         string `header:"logId,omitempty"`                  // in the response, see replication.Saved. Goddard
+	Compression   string `header:"replicationCompression,omitempty"` // in the response: the value of that setting. Goddard
+	Rack          string `header:"masterRack,omitempty"`             // in the response. Goddard
 	Formats              // in the response. Goddard
 }
 

@@ -10,6 +10,17 @@ import (
 	"time"
 )
 
+// readRecords reads a body, and adds its bytes of the log to records. It sets the size in h to their number.
+func (r *receiver) readRecords(h *frameHeader) error {
+	if h.compressed {
+		return r.readPacked(h)
+	}
+	if err := r.readSummaries(h); err != nil {
+		return err
+	}
+	return r.readBody(r.extend(h.size))
+}
+
 // readSummaries reads the summaries at the start of a body, if it has any. It subtracts them from the size in h.
 func (r *receiver) readSummaries(h *frameHeader) error {
 	if !h.summarized {

@@ -23,6 +23,9 @@
 // Once the upgrade to data format 8 is finished, a master adds summaries to the frames for followers that understand
 // them. A summary has a checksum of its records, and what the master has derived from them (package store/summary).
 //
+// Between racks, a follower asks for compression when it connects. The master then sends the log as a Zstandard stream
+// (compress.go). The follower unpacks each frame before it does anything else, so offsets and limits count plain bytes.
+//
 // The package corresponds to RocketMQ's DefaultHAService, DefaultHAConnection, DefaultHAClient and
 // GroupTransferService.
 //

@@ -16,7 +16,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/compression"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
@@ -64,6 +66,10 @@ type FollowerOptions struct {
 	Differs func(ctx context.Context, offset int64) error
 	// Formats holds the data format of the follower's directory. If it is nil, the follower reports no data format.
 	Formats *dataformat.Gate
+	// Compression describes this server. It has no effect without Formats.
+	Compression compression.Side
+	// Memory is the budget that counts the coder and the compressed frames. It may be nil.
+	Memory *budget.Budget
 }
 
 // Membership describes a follower in a group with a controller.
@@ -100,6 +106,8 @@ type Origin struct {
 	End int64
 	// Epoch is the master's epoch. It is set only if the group has a controller.
 	Epoch int32
+	// Compression describes the master's server. It is zero if the master offers no compression.
+	Compression compression.Side
 	protocol.Formats
 }
 
@@ -251,6 +259,7 @@ func (f *Follower) copyLog(ctx context.Context) (err error) {
 		defer f.o.Formats.Follow(origin.Addr, dataformat.Reported(origin.Format))()
 		r.hello.dataFormat = dataformat.Current
 		r.announce = f.o.Group == nil && origin.Format != 0
+		defer r.askForCompression(origin)()
 	}
 	if f.o.Group != nil {
 		r.format = epochFormat
@@ -285,7 +294,7 @@ func (f *Follower) copyLog(ctx context.Context) (err error) {
 			f.diverged.Store(false)
 			f.fault.Store(nil)
 			f.o.Logger.Info("copying the log of the master", "master", origin.Addr, "offset", r.end, "master_end",
-				origin.End)
+				origin.End, "compressed", r.hello.compressed)
 			f.o.Copying()
 		}
 		err := r.receive()
@@ -314,6 +323,9 @@ type receiver struct {
 	format *format
 	// announce is set if the data format has to be sent before the next report.
 	announce bool
+	// unpacker is nil until the first compressed frame, and memory counts such frames.
+	unpacker *compression.Unpacker
+	memory   *budget.Account
 
 	// next is the offset of the next byte that the master will send.
 	next int64
@@ -479,7 +491,7 @@ func (r *receiver) report(end int64) error {
 	var frame []byte
 	if r.announce {
 		r.announce = false
-		frame = encodeDataFormat(r.hello.dataFormat)
+		frame = r.hello.encodeDataFormat()
 	}
 	if g := r.f.o.Group; g != nil && r.hello.learner && !g.Learner() {
 		r.hello.learner = false
@@ -580,10 +592,7 @@ func (r *receiver) frame() (int, error) {
 	if h.offset != r.next {
 		return 0, fmt.Errorf("the master sends its log from offset %d on, but %d was expected", h.offset, r.next)
 	}
-	if err := r.readSummaries(&h); err != nil {
-		return 0, err
-	}
-	if err := r.readBody(r.extend(h.size)); err != nil {
+	if err := r.readRecords(&h); err != nil {
 		return 0, err
 	}
 	if same := min(len(r.known), h.size); same > 0 {

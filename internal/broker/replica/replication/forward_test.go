@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/budget"
+	"github.com/goddard-mq/goddard/internal/compression"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
 )
@@ -55,7 +56,7 @@ type forwarding struct {
 	random   *rand.Rand
 }
 
-func startForwarding(t *testing.T, secured bool) *forwarding {
+func startForwarding(t *testing.T, secured, compressed bool) *forwarding {
 	var key *clusterkey.Key
 	var err error
 	if secured {
@@ -70,7 +71,10 @@ func startForwarding(t *testing.T, secured bool) *forwarding {
 	timing := func() Timing { return Timing{Heartbeat: time.Hour, Idle: time.Hour} }
 	logger, l := slog.New(slog.DiscardHandler), listen(t)
 	f := &forwarding{t: t, memory: budget.WithCapacity(64 << 20), random: rand.New(rand.NewPCG(7, 8))}
-	f.master = NewMaster(MasterOptions{Logger: logger, FileSize: fileSize, Timing: timing, Changed: func() {}, Key: key, Memory: f.memory})
+	f.master = NewMaster(MasterOptions{
+		Logger: logger, FileSize: fileSize, Timing: timing, Changed: func() {}, Key: key, Memory: f.memory,
+		Compression: compression.Side{Mode: compression.On},
+	})
 	var running sync.WaitGroup
 	running.Go(func() { _ = f.master.Serve(t.Context(), l, &f.source) })
 	t.Cleanup(running.Wait)
@@ -82,6 +86,7 @@ func startForwarding(t *testing.T, secured bool) *forwarding {
 	t.Cleanup(func() { _ = conn.Close() })
 	follower := NewFollower(FollowerOptions{Logger: logger, Log: &f.copied, FileSize: fileSize, Timing: timing})
 	f.receiver = &receiver{f: follower, conn: conn, state: &connection{}, in: newInput(conn), format: plainFormat}
+	f.receiver.announce, f.receiver.hello.compressed, f.source.text = compressed, compressed, compressed
 	if err := f.receiver.begin(Origin{}); err != nil {
 		t.Fatal(err)
 	}
@@ -114,10 +119,12 @@ func (f *forwarding) catchUp() {
 
 func TestForwardDoesNotWaitForAFollower(t *testing.T) {
 	t.Parallel()
-	for name, secured := range map[string]bool{"plain": false, "TLS": true} {
+	for name, row := range map[string]struct{ secured, compressed bool }{
+		"plain": {}, "TLS": {secured: true}, "compressed": {compressed: true}, "compressed with TLS": {true, true},
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := startForwarding(t, secured)
+			f := startForwarding(t, row.secured, row.compressed)
 			testrun.Eventually(t, "the writer sends a frame itself", f.write)
 			// Only Forward sends here, so it is what finds the socket full.
 			sender := (*f.master.followers.Load())[0]
@@ -146,7 +153,7 @@ func TestForwardDoesNotWaitForAFollower(t *testing.T) {
 
 func TestForwardDoesNotWaitForTheDisk(t *testing.T) {
 	t.Parallel()
-	f := startForwarding(t, false)
+	f := startForwarding(t, false, false)
 	testrun.Eventually(t, "the writer sends a frame itself", f.write)
 	f.source.cold.Store(true)
 	f.source.disk.Lock()

@@ -35,6 +35,12 @@ import (
 //
 //	body                  size of the summaries 4 | summaries | bytes of the log, at least one
 //
+// A follower asks for compression only if the master has offered it (see Origin.Compression). It then sends 'Z' in place of 'T', or
+// sets the highest bit of "only the last file". The master may then compress any body. The size of such a body has the bit
+// withCompression, and is that of the compressed bytes. It has no summaries, which hardly shrink:
+//
+//	body                  a chunk of the connection's stream (see package compression), with bytes of the log
+//
 // RocketMQ's field "replica" has the id of the broker. Goddard adds the registration number of the follower in its upper half. A Java
 // broker has none, and therefore never joins the in-sync set. "Only the last file" is ignored. RocketMQ has two bytes for it, so its
 // data format is 0. A learner that wants to join the in-sync set repeats the handshake before a report.
@@ -57,6 +63,11 @@ const (
 
 	withSummaries       = 1 << 30
 	summariesHeaderSize = 4
+
+	withCompression = 1 << 29
+	sizeFlags       = withSummaries | withCompression
+	// helloCompression is the bit with which a hello asks for compression.
+	helloCompression = 0x80
 )
 
 // format is one of the two formats.
@@ -76,6 +87,8 @@ type frameHeader struct {
 	size   int   // of the body
 	// summarized is true if the body begins with summaries.
 	summarized bool
+	// compressed is true if the body is a chunk of a stream.
+	compressed bool
 
 	// Only in groups with a controller:
 	epoch     Epoch // of the body
@@ -88,6 +101,9 @@ func (f *format) put(b []byte, h *frameHeader) {
 	size := uint32(h.size)
 	if h.summarized {
 		size |= withSummaries
+	}
+	if h.compressed {
+		size |= withCompression
 	}
 	if !f.epochs {
 		be.PutUint64(b, uint64(h.offset))
@@ -117,8 +133,9 @@ func (f *format) parseHeader(b []byte) (frameHeader, error) {
 		h.offset, h.size = int64(be.Uint64(b)), int(int32(be.Uint32(b[8:])))
 	}
 	h.summarized = h.size&withSummaries != 0
-	h.size &^= withSummaries
-	wrongSize := h.size < 0 || h.size > maxBody || (h.summarized && h.size <= summariesHeaderSize)
+	h.compressed = h.size&withCompression != 0
+	h.size &^= sizeFlags
+	wrongSize := h.size < 0 || h.size > maxBody || (h.summarized && (h.compressed || h.size <= summariesHeaderSize))
 	if state != stateTransfer || h.offset < 0 || wrongSize || h.epoch.Number < 0 || h.epoch.Start < 0 {
 		return h, fmt.Errorf("received a frame with offset %d and %d bytes: this is not the replication port of a master", h.offset, h.size)
 	}
@@ -128,9 +145,9 @@ func (f *format) parseHeader(b []byte) (frameHeader, error) {
 // bodySize returns the size of the body from an encoded header.
 func (f *format) bodySize(b []byte) int64 {
 	if f.epochs {
-		return int64(binary.BigEndian.Uint32(b[4:]) &^ withSummaries)
+		return int64(binary.BigEndian.Uint32(b[4:]) &^ sizeFlags)
 	}
-	return int64(binary.BigEndian.Uint32(b[8:]) &^ withSummaries)
+	return int64(binary.BigEndian.Uint32(b[8:]) &^ sizeFlags)
 }
 
 func (f *format) appendReport(b []byte, end int64) []byte {
@@ -150,16 +167,26 @@ func (f *format) parseReport(b []byte) (end int64, err error) {
 	return int64(binary.BigEndian.Uint64(b)), nil
 }
 
-// formatMark begins the frame with the data format of a follower in a group without a controller.
-const formatMark = "\x80FMT"
+// One of these marks begins the frame with the data format of a follower in a group without a controller.
+const (
+	formatMark      = "\x80FMT"
+	compressionMark = "\x80FMZ"
+)
 
-func encodeDataFormat(version int) []byte {
-	return binary.BigEndian.AppendUint32([]byte(formatMark), uint32(version))
+// encodeDataFormat returns the parts of the hello that a group without a controller uses.
+func (h *hello) encodeDataFormat() []byte {
+	mark := formatMark
+	if h.compressed {
+		mark = compressionMark
+	}
+	return binary.BigEndian.AppendUint32([]byte(mark), uint32(h.dataFormat))
 }
 
 // parseDataFormat decodes a frame of the size of a report. ok is false if it is a report.
-func parseDataFormat(b []byte) (version int, ok bool) {
-	return int(int32(binary.BigEndian.Uint32(b[len(formatMark):]))), string(b[:len(formatMark)]) == formatMark
+func parseDataFormat(b []byte) (h hello, ok bool) {
+	mark := string(b[:len(formatMark)])
+	h = hello{dataFormat: int(int32(binary.BigEndian.Uint32(b[len(mark):]))), compressed: mark == compressionMark}
+	return h, mark == formatMark || h.compressed
 }
 
 // hello is the first frame of a follower.
@@ -168,11 +195,16 @@ type hello struct {
 	registration int64 // number; 0: a Java broker
 	learner      bool  // it does not want to join the in-sync set
 	dataFormat   int   // the highest that it understands; 0: it reports none
+	compressed   bool  // it asks for compressed frames
 }
 
 func (h *hello) encode() []byte {
 	b := binary.BigEndian.AppendUint32(nil, stateHandshake)
-	b = append(b, byte(h.dataFormat), 0)
+	flags := byte(0)
+	if h.compressed {
+		flags = helloCompression
+	}
+	b = append(b, byte(h.dataFormat), flags)
 	learner := uint16(0)
 	if h.learner {
 		learner = 1
@@ -188,6 +220,7 @@ func parseHello(b []byte) (hello, error) {
 	be := binary.BigEndian
 	replica := be.Uint64(b[8:])
 	h := hello{dataFormat: int(b[4]), learner: be.Uint16(b[6:]) != 0, id: int64(uint32(replica)), registration: int64(replica >> 32)}
+	h.compressed = b[5]&helloCompression != 0
 	if be.Uint32(b) != stateHandshake || h.id == 0 {
 		return h, errors.New("it sent no handshake: it is no replica of a group with a controller")
 	}

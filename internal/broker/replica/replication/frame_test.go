@@ -36,6 +36,7 @@ func FuzzHeader(f *testing.F) {
 
 func FuzzHandshake(f *testing.F) {
 	f.Add((&hello{id: 3, registration: 70_000, learner: true}).encode())
+	f.Add((&hello{id: 1, dataFormat: 11, compressed: true}).encode())
 	f.Add((&welcome{end: 9000, epochs: Epochs{{1, 0}, {4, 7000}}}).encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if len(b) >= helloSize {

@@ -13,10 +13,12 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/compression"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/sleep"
@@ -63,6 +65,8 @@ type MasterOptions struct {
 	// Memory is the budget that counts the frames waiting to be sent to followers. It may be nil. Replication never
 	// waits for memory.
 	Memory *budget.Budget
+	// Compression describes this server. If it is willing, the followers that ask for it get compressed frames.
+	Compression compression.Side
 }
 
 // Group is the master's view of a broker group that has a controller. The Master calls Reported and Disconnected while
@@ -118,6 +122,8 @@ type Master struct {
 	refused faultlog.Fault
 	// log is set by Serve.
 	log Source
+	// plainBytes and sentBytes are the results of Traffic.
+	plainBytes, sentBytes atomic.Int64
 
 	// mu is held while followers, silent or departed is changed.
 	mu       vsync.Mutex
@@ -168,6 +174,9 @@ func (m *Master) Followers() []FollowerState {
 	slices.SortFunc(states, func(a, b FollowerState) int { return cmp.Compare(a.Addr, b.Addr) })
 	return states
 }
+
+// Traffic returns the bytes of the log that all followers were sent, and the bytes of all frames that were sent to them.
+func (m *Master) Traffic() (plain, sent int64) { return m.plainBytes.Load(), m.sentBytes.Load() }
 
 // Serve accepts followers on l, and sends them the log. When ctx ends, it closes l, and returns as soon as all
 // connections are closed.

@@ -21,7 +21,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/compression"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 )
 
@@ -36,6 +38,7 @@ type memoryLog struct {
 	begin     int64
 	data      []byte
 	appended  func()
+	text      bool   // is true if new records can be compressed
 	appends   int    // is the number of calls of AppendSummarized
 	summaries []byte // holds all that these calls have passed
 }
@@ -120,7 +123,9 @@ func (l *memoryLog) write(random *rand.Rand, n int) {
 		}
 		record := make([]byte, size)
 		for i := range record {
-			record[i] = byte(random.Uint32())
+			if record[i] = byte(random.Uint32()); l.text {
+				record[i] = "abcd"[record[i]%4]
+			}
 		}
 		binary.BigEndian.PutUint32(record, uint32(size))
 		l.data = append(l.data, record...)
@@ -173,6 +178,8 @@ type pair struct {
 	damagedEnd     int64
 	// masterFormats and followerFormats are nil for a broker that reports no data format.
 	masterFormats, followerFormats *dataformat.Gate
+	masterSide, followerSide       compression.Side
+	masterMemory, followerMemory   *budget.Budget
 }
 
 func (p *pair) copyDamaged(_ context.Context, offset int64, received []byte) (copied bool, err error) {
@@ -195,7 +202,10 @@ func startPair(t *testing.T, source, copied *memoryLog, change ...func(*pair)) *
 		c(p)
 	}
 	logger := slog.New(slog.NewTextHandler(&p.log, nil))
-	p.master = NewMaster(MasterOptions{Logger: logger, FileSize: fileSize, Timing: timing, Changed: func() {}, Formats: p.masterFormats})
+	p.master = NewMaster(MasterOptions{
+		Logger: logger, FileSize: fileSize, Timing: timing, Changed: func() {}, Formats: p.masterFormats,
+		Compression: p.masterSide, Memory: p.masterMemory,
+	})
 	source.appended = p.master.Written
 	l := listen(t)
 	p.addr = l.Addr().String()
@@ -203,9 +213,10 @@ func startPair(t *testing.T, source, copied *memoryLog, change ...func(*pair)) *
 	p.follower = NewFollower(FollowerOptions{
 		Logger: logger, Log: copied, FileSize: fileSize, Timing: timing,
 		Copying: func() {}, CopyDamaged: p.copyDamaged, Formats: p.followerFormats,
+		Compression: p.followerSide, Memory: p.followerMemory,
 		Find: func(context.Context) (Origin, error) {
 			begin, end := source.LogRange()
-			origin := Origin{Addr: p.relay.addr, Begin: begin, End: end}
+			origin := Origin{Addr: p.relay.addr, Begin: begin, End: end, Compression: p.masterSide}
 			if p.masterFormats != nil {
 				origin.Format = dataformat.Current
 			}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/compression"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/nowait"
 )
@@ -51,6 +52,10 @@ type follower struct {
 	head      []byte // is the start of the frame that is being written
 	summaries []byte // are those of that frame
 	fromFile  []byte // is the body of that frame, if the log no longer has it in memory
+
+	compressed bool                // is true if both sides have agreed on compression
+	packer     *compression.Packer // is nil until the first compressed frame
+	gauge      compression.Gauge
 }
 
 func (f *follower) state() FollowerState {
@@ -97,8 +102,8 @@ func (f *follower) firstReport() (int64, error) {
 	if err := f.read(b); err != nil {
 		return 0, err
 	}
-	if version, ok := parseDataFormat(b); ok {
-		f.replica.dataFormat = version
+	if h, ok := parseDataFormat(b); ok {
+		f.replica = h
 		return f.readReport(b)
 	}
 	return f.m.format.parseReport(b)
@@ -205,6 +210,7 @@ func (f *follower) nextHeartbeat() time.Duration {
 // prepareSending must be called after the handshake, and before the first frame is sent.
 func (f *follower) prepareSending() {
 	f.heartbeat = time.NewTimer(f.m.o.Timing().Heartbeat)
+	f.compressed = f.replica.compressed && f.m.o.Compression.Willing()
 	if plain, ok := nowait.Wrap(f.conn).(*nowait.Socket); ok {
 		f.socket, f.top = plain, plain
 	} else {
@@ -223,7 +229,11 @@ func (f *follower) forward() (done bool) {
 	}
 	defer f.sending.Unlock()
 	_, end := f.m.log.LogRange()
-	if f.held > 0 || f.ended != nil || end-f.sent.Load() > nowait.MaxSend {
+	most := int64(nowait.MaxSend)
+	if f.compressed {
+		most = maxForwardPacked
+	}
+	if f.held > 0 || f.ended != nil || end-f.sent.Load() > most {
 		return false
 	}
 	_, f.ended = f.sendPart(false)
@@ -237,6 +247,7 @@ func (f *follower) send(ctx context.Context) error {
 		defer f.sending.Unlock()
 		f.ended = net.ErrClosed
 		f.heartbeat.Stop()
+		f.releasePacker()
 	}()
 	for heartbeatDue := false; ; {
 		if err := f.sendAll(heartbeatDue); err != nil {
@@ -325,16 +336,24 @@ func (f *follower) sendPart(mayWait bool) (bool, error) {
 	f.sent.Store(offset + int64(n)) // before the follower can report it
 	f.rate.add(n, time.Now())
 	f.summaries = f.summaries[:0]
+	packed := f.packs(n)
 	// Records from a file get no summaries, so that the follower finds their damage in the way that leads to a repair.
 	// A follower that has refused a summary connects again, and then gets the same records without one.
-	if inMemory && f.replica.dataFormat >= dataformat.Full { // Java slaves cannot read them.
+	if inMemory && !packed && f.replica.dataFormat >= dataformat.Full { // Java slaves cannot read them.
 		f.summaries = f.m.log.AppendSummaries(f.summaries, max(offset, f.connectedAt), offset+int64(n))
 	}
 	if held := n + len(f.summaries); mayWait && held > budget.SmallBytes {
 		f.memory.Charge(held)
 		defer f.memory.Release(held)
 	}
-	err := f.write(frameHeader{offset: offset, size: n, summarized: len(f.summaries) > 0}, body, mayWait)
+	f.m.plainBytes.Add(int64(n))
+	h := frameHeader{offset: offset, size: n, summarized: len(f.summaries) > 0}
+	var err error
+	if packed {
+		err = f.writePacked(h, body, mayWait)
+	} else {
+		err = f.write(h, body, mayWait)
+	}
 	f.heartbeat.Reset(f.nextHeartbeat())
 	return true, err
 }
@@ -360,6 +379,7 @@ func (f *follower) write(h frameHeader, body [][]byte, mayWait bool) error {
 		h.size += summariesHeaderSize + len(f.summaries)
 	}
 	f.m.format.put(f.head, &h)
+	f.m.sentBytes.Add(int64(f.m.format.header + h.size))
 	// Only plain TCP sends several buffers with one system call. With TLS, the header must not travel alone.
 	_, plain := f.conn.(*net.TCPConn)
 	if !plain && len(body) > 0 {

@@ -143,6 +143,7 @@ func (f *failover) origin(ctx context.Context) (origin replication.Origin, err e
 		return origin, err
 	}
 	origin.Addr, origin.Begin, origin.Formats = info.MasterHAAddr, info.LogBegin, info.Formats
+	origin.Compression = sideOf(&info)
 	return origin, nil
 }
 

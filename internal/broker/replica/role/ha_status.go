@@ -6,6 +6,7 @@ package role
 import (
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/compression"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -16,9 +17,17 @@ func (r *Role) HAInfo() *protocol.BrokerHAInfo {
 	tiered, _ := r.d.Tier()
 	return &protocol.BrokerHAInfo{
 		MasterHAAddr: self.HAAddr, MasterAddr: self.Addr, MasterFlushed: end, LogBegin: begin, LogFileSize: r.d.Files.LogFileBytes, BrokerName: self.Name, Formats: r.formats(),
-		Tiered: tiered, LogID: r.logID(),
+		Tiered: tiered, LogID: r.logID(), Compression: string(r.side().Mode), Rack: r.side().Rack,
 	}
 }
+
+// sideOf returns what a master has said about compression in its HAInfo.
+func sideOf(master *protocol.BrokerHAInfo) compression.Side {
+	return compression.Side{Mode: compression.Mode(master.Compression), Rack: master.Rack}
+}
+
+// Traffic returns the bytes of the log that this broker has sent to slaves, and the bytes of the frames that it needed.
+func (r *Role) Traffic() (plain, sent int64) { return r.replicas.master.Traffic() }
 
 // HAStatus returns which slaves are connected and how far they are or, at a slave, the state of the connection to the master.
 func (r *Role) HAStatus() protocol.HAStatus {

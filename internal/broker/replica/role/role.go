@@ -21,6 +21,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/state/inventory"
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/compression"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/environ"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -56,6 +57,8 @@ type Deps struct {
 	// Server is the id of the server process in which this broker runs. A server can run brokers of several broker
 	// groups, and all of them report this id to the controllers.
 	Server string
+	// Rack is the rack of the server, or "".
+	Rack string
 	// Groups is the number of broker groups in this server's settings. A server process runs one broker for each group.
 	// For example, with 2 groups it runs one broker of broker-a and one of broker-b.
 	//
@@ -153,6 +156,11 @@ func (m *member) formats() protocol.Formats {
 	return protocol.Formats{Format: dataformat.Current, StoredFormat: m.d.Format.Stored()}
 }
 
+// side describes this server for the decision whether replication is compressed.
+func (m *member) side() compression.Side {
+	return compression.Side{Mode: m.d.Config().Compression, Rack: m.d.Rack}
+}
+
 // mode decides whether the broker is a master or a slave. It has two implementations: the type "static" follows the
 // settings, and the type "failover" follows the controllers.
 type mode interface {
@@ -219,12 +227,13 @@ func New(d Deps, forStore *store.Deps) (*Role, error) {
 	}
 	m.slave.member = m
 	master := replication.MasterOptions{
-		Logger:   m.log,
-		FileSize: d.Files.LogFileBytes,
-		Changed:  r.mode.update,
-		Key:      d.Key,
-		Formats:  d.Format,
-		Memory:   d.Memory,
+		Logger:      m.log,
+		FileSize:    d.Files.LogFileBytes,
+		Changed:     r.mode.update,
+		Key:         d.Key,
+		Formats:     d.Format,
+		Memory:      d.Memory,
+		Compression: m.side(),
 	}
 	m.slave.options = replication.FollowerOptions{
 		Logger:      m.log,
@@ -232,6 +241,8 @@ func New(d Deps, forStore *store.Deps) (*Role, error) {
 		Key:         d.Key,
 		Formats:     d.Format,
 		CopyDamaged: m.slave.copyDamaged,
+		Memory:      d.Memory,
+		Compression: m.side(),
 	}
 	if err := r.mode.open(forStore, &master, &m.slave.options); err != nil {
 		return nil, err

@@ -112,7 +112,7 @@ func (s *slave) findMaster(ctx context.Context) (origin replication.Origin, err 
 		if err := s.compareSettings(&ha); err != nil {
 			return origin, err
 		}
-		origin.Formats = ha.Formats
+		origin.Formats, origin.Compression = ha.Formats, sideOf(&ha)
 	}
 	origin.Addr = haAddr
 	for key, value := range map[string]*int64{"commitLogMinOffset": &origin.Begin, "commitLogMaxOffset": &origin.End} {

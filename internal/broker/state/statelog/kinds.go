@@ -10,6 +10,9 @@ import (
 )
 
 // Kind is a kind of state record, with the rules by which a [Term] writes it. This file declares all kinds.
+//
+// No record may hold a password or a secret key. The log is compressed together with the messages of clients, and the
+// compressed size would reveal a secret to a client that guesses parts of it.
 type Kind struct {
 	// Name is the first line of each record. It must never change, because it is stored in the log.
 	Name string

@@ -99,7 +99,14 @@ func (src *Sources) replicationMetrics() prometheus.Collector {
 	slaves := s.describe("goddard_broker_replicas", "Connected slaves, by whether they are in sync.", "in_sync")
 	copying := s.describe("goddard_broker_replication_connected",
 		"1 if this slave copies the log of its master, otherwise 0.")
+	plain := s.describe("goddard_broker_replication_plain_bytes_total",
+		"Bytes of the log that this broker has sent to its slaves, before compression.")
+	sent := s.describe("goddard_broker_replication_sent_bytes_total",
+		"Bytes that this broker has sent to its slaves, after compression and without TLS and TCP.")
 	s.collect = func(c chan<- prometheus.Metric) {
+		plainBytes, sentBytes := src.Role.Traffic()
+		c <- counterOf(plain, plainBytes)
+		c <- counterOf(sent, sentBytes)
 		status := src.Role.HAStatus()
 		if !status.Master {
 			connected := 0
