@@ -111,7 +111,7 @@ func dataIn(path string) amount {
 func HasMessages(dir string) bool {
 	entries, _ := os.ReadDir(dir)
 	return slices.ContainsFunc(entries, func(entry fs.DirEntry) bool {
-		if len(entry.Name()) != 20 || strings.Trim(entry.Name(), "0123456789") != "" {
+		if name := strings.TrimSuffix(entry.Name(), ".compressed"); len(name) != 20 || strings.Trim(name, "0123456789") != "" {
 			return false
 		}
 		f, err := os.Open(filepath.Join(dir, entry.Name()))

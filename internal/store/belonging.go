@@ -50,7 +50,7 @@ func CheckRoot(fsys vfs.FS, cfg *Config) error {
 func HasRecords(fsys vfs.FS, dir string) bool {
 	entries, _ := fsys.ReadDir(dir)
 	for _, e := range entries {
-		if _, ok := segment.ParseName(e.Name()); !ok {
+		if _, ok := segment.ParseLogName(e.Name()); !ok {
 			continue
 		}
 		file, err := fsys.Open(filepath.Join(dir, e.Name()), os.O_RDONLY)

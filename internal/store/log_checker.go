@@ -58,6 +58,7 @@ func (c *LogChecker) Check(from int64, others OtherLogs) (res CheckResult, err e
 	// Read from the disk, not from the page cache, unless this part is so new that consumers may still need it there.
 	recent := recentStart(c.log, &c.cfg.Load().Limits)
 	c.log.Files().Evict(from, min(from+checkStep+evictSlack, recent))
+	c.log.Files().Uncache(from, from+checkStep+evictSlack)
 	if err := c.checkChecksums(from, min(from+checkStep, end), &res); err != nil {
 		return res, err
 	}
@@ -90,6 +91,10 @@ func (c *LogChecker) Check(from int64, others OtherLogs) (res CheckResult, err e
 	}
 	res.Next = sc.Pos()
 	c.log.Files().Evict(from, min(res.Next, recent)) // Free the page cache for consumers.
+	if n := c.log.Files().Corrected(); n > 0 {       // Other readers may have found some of them.
+		c.repairer.logger.Warn("compressed files of the commit log had small damage, which is corrected", "places", n)
+		res.Repaired += n
+	}
 	return res, c.protect(unprotected, others, &res)
 }
 

@@ -24,6 +24,16 @@ type filePart struct {
 	size   int
 }
 
+// appendPart adds a part to a list, or extends the last one if the part follows it in the same file.
+func appendPart(parts []filePart, part filePart, files *segment.Files) []filePart {
+	last := len(parts) - 1
+	if last < 0 || parts[last].offset+int64(parts[last].size) != part.offset || part.offset == files.Start(part.offset) {
+		return append(parts, part)
+	}
+	parts[last].size += part.size
+	return parts
+}
+
 // minInPlace is the size from which records stay in their files. For smaller ones, the read of the header costs more than is saved.
 const minInPlace = 16 << 10
 
@@ -67,8 +77,8 @@ func (p *InPlace) ReadEnd(b []byte) error {
 	return nil
 }
 
-// leaveInPlace adds the record of u, which has number n, to ReadRequest.InPlace, and reports whether it has. Records that are small, in memory
-// or suspicious, and those that a filter has to see, must be read. So must all that follow them.
+// leaveInPlace adds the record of u, which has number n, to ReadRequest.InPlace, and reports whether it has. Records that are small, in memory,
+// compressed or suspicious, and those that a filter has to see, must be read. So must all that follow them.
 func (x *reading) leaveInPlace(u consumequeue.Unit, n int64, checkTags bool) bool {
 	p, log := x.r.InPlace, x.local.log
 	if p == nil || p.size < x.res.Bytes || u.Size < minInPlace || checkTags || x.filtersRecords() || log.InTail(u.PhysicalOffset) {
@@ -76,18 +86,14 @@ func (x *reading) leaveInPlace(u consumequeue.Unit, n int64, checkTags bool) boo
 	}
 	files := log.Files()
 	start, end := files.Start(u.PhysicalOffset), u.PhysicalOffset+int64(u.Size)
-	if end > min(log.Confirmed(), start+files.FileSize()) {
+	if end > min(log.Confirmed(), start+files.FileSize()) || files.Compressed(start) {
 		return false
 	}
 	head, err := log.Read(x.head[:0], u.PhysicalOffset, len(x.head))
 	if err != nil || checkRecord(head, u, false) != nil || !x.q.isAt(head, n) && x.q.recordsHavePosition() {
 		return false
 	}
-	if last := len(p.parts) - 1; last >= 0 && p.parts[last].offset+int64(p.parts[last].size) == u.PhysicalOffset && u.PhysicalOffset != start {
-		p.parts[last].size += int(u.Size)
-	} else {
-		p.parts = append(p.parts, filePart{u.PhysicalOffset, int(u.Size)})
-	}
+	p.parts = appendPart(p.parts, filePart{u.PhysicalOffset, int(u.Size)}, files)
 	p.files, p.size = files, p.size+int(u.Size)
 	x.lastRecordMissing, x.res.Count, x.res.Bytes = false, x.res.Count+u.Messages(), x.res.Bytes+int(u.Size)
 	return true

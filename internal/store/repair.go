@@ -152,6 +152,7 @@ func (rp *Repairer) Restore(offset int64, data []byte) (has bool, err error) {
 	}
 	files, end, written := rp.log.Files(), offset+int64(len(data)), 0
 	var replaced []int64
+	var runs []filePart // Adjacent records are written together, so that a compressed file compresses them.
 	for at := offset; at < end; {
 		rest := data[at-offset:]
 		size, err := checkStored(at, rest, files.FileSize())
@@ -166,12 +167,10 @@ func (rp *Repairer) Restore(offset int64, data []byte) (has bool, err error) {
 			at = next
 			continue
 		}
-		intact, wrote, err := rp.restoreRecordLocked(at, rest[:size])
-		if err != nil {
-			return has, fmt.Errorf("repair %s: %w", files.Path(at), err)
-		}
-		has = has || (intact && at == offset)
-		if wrote {
+		intact, replace := rp.judgeRecordLocked(at, rest[:size])
+		has = has || ((intact || replace) && at == offset)
+		if replace {
+			runs = appendPart(runs, filePart{at, size}, files)
 			written += size
 			replaced = append(replaced, at)
 		}
@@ -179,6 +178,11 @@ func (rp *Repairer) Restore(offset int64, data []byte) (has bool, err error) {
 	}
 	if written == 0 {
 		return has, nil
+	}
+	for _, run := range runs {
+		if err := files.WriteAt(data[run.offset-offset:][:run.size], run.offset); err != nil {
+			return false, fmt.Errorf("repair %s: %w", files.Path(run.offset), err)
+		}
 	}
 	rp.repairs.Add(1)
 	rp.logger.Warn("damaged messages in the commit log were replaced by copies from another broker", "file", files.Path(offset), "offset", offset, "bytes", written)
@@ -193,9 +197,9 @@ func (rp *Repairer) Restore(offset int64, data []byte) (has bool, err error) {
 	return has, nil
 }
 
-// restoreRecordLocked writes a valid record of another broker to the physical offset at, if the record there is damaged.
-// intact reports whether the log has an undamaged record afterwards.
-func (rp *Repairer) restoreRecordLocked(at int64, other []byte) (intact, wrote bool, err error) {
+// judgeRecordLocked compares the record at a physical offset with a valid record of another broker. It reports whether
+// the own record is intact, or else whether the other one can replace it.
+func (rp *Repairer) judgeRecordLocked(at int64, other []byte) (intact, replace bool) {
 	files := rp.log.Files()
 	own, ownSize := make([]byte, len(other)), 0
 	if _, err := files.ReadAt(own, at); err == nil {
@@ -208,19 +212,16 @@ func (rp *Repairer) restoreRecordLocked(at int64, other []byte) (intact, wrote b
 	}
 	switch {
 	case valid && !changed(own):
-		return true, false, nil
+		return true, false
 	case valid && bytes.Equal(own, other):
 		// The other broker has the same bytes, and does not find them damaged. So the stored checksum is wrong.
 		rp.logger.Warn("the stored checksum of a message was wrong, and is replaced: another broker has the same message",
 			"file", files.Path(at), "offset", at)
 		rp.checksums.add(at, commitlog.FieldChecksum(own))
 		rp.checksums.report(rp.checksums.Sync())
-		return true, false, nil
-	case changed(other):
-		return false, false, nil
+		return true, false
 	}
-	err = files.WriteAt(other, at)
-	return err == nil, err == nil, err
+	return false, !changed(other)
 }
 
 // Record returns the bytes of the record at a physical offset. The error is ErrNoMessage if there is no valid one. Unlike View, it also

@@ -7,11 +7,13 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/disk/segment"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
@@ -41,17 +43,42 @@ func logFiles(path string) ([]RunFile, error) {
 		return nil, err
 	}
 	if info.IsDir() {
-		files, err := listRun(part(path, logName))
+		files, err := listLog(part(path, logName))
 		if err == nil && len(files) == 0 {
 			err = fmt.Errorf("no commit log files in %s", part(path, logName))
 		}
 		return files, err
 	}
-	start, ok := segment.ParseName(filepath.Base(path))
+	start, ok := segment.ParseLogName(filepath.Base(path))
 	if !ok {
 		return nil, fmt.Errorf("%s is not a commit log file: the name must be the offset of its first byte, with 20 digits", path)
 	}
-	return []RunFile{{path, start, info.Size(), nil}}, nil
+	file, err := logFile(segment.LogFile{Path: path, Start: start})
+	return []RunFile{file}, err
+}
+
+// listLog is like listRun for a directory of the log. The size of a compressed file is that of its content.
+func listLog(dir string) ([]RunFile, error) {
+	listed, err := segment.ListLog(vfs.OS, dir)
+	var files []RunFile
+	for _, f := range listed {
+		switch file, err := logFile(f); {
+		case err == nil:
+			files = append(files, file)
+		case !errors.Is(err, fs.ErrNotExist): // Otherwise it was removed meanwhile.
+			return nil, err
+		}
+	}
+	return files, err
+}
+
+func logFile(f segment.LogFile) (RunFile, error) {
+	src, err := openLogSource(f.Path)
+	if err != nil {
+		return RunFile{}, err
+	}
+	defer src.close()
+	return RunFile{Path: f.Path, Start: f.Start, Size: src.size}, nil
 }
 
 // Close closes open files.
@@ -87,7 +114,7 @@ func (l *Log) sourceOf(f *RunFile) (*source, error) {
 		l.open = append(slices.Delete(l.open, i, i+1), s)
 		return s, nil
 	}
-	s, err := openSource(f.Path)
+	s, err := openLogSource(f.Path)
 	if err != nil {
 		return nil, err
 	}

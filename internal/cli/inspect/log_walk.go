@@ -122,7 +122,7 @@ type walker struct {
 const walkBlock = 1 << 20
 
 func (l *Log) walkFile(ctx context.Context, file *RunFile, next, from, to int64, f func(*Piece) error) error {
-	src, err := openSource(file.Path)
+	src, err := openLogSource(file.Path)
 	if err != nil {
 		return err
 	}

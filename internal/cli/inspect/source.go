@@ -6,14 +6,19 @@ package inspect
 import (
 	"errors"
 	"io"
+	"io/fs"
 	"os"
 	"slices"
+
+	"github.com/goddard-mq/goddard/internal/disk/segment"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
 // source is a file that is open for reading.
 type source struct {
 	content io.ReaderAt
-	f       *os.File // nil for a page of a packed index
+	f       *os.File  // nil unless the content is a plain file
+	closer  io.Closer // nil for a page of a packed index
 	path    string
 	size    int64 // bytes
 }
@@ -28,10 +33,32 @@ func openSource(path string) (*source, error) {
 		f.Close()
 		return nil, err
 	}
-	return &source{content: f, f: f, path: path, size: info.Size()}, nil
+	return &source{content: f, f: f, closer: f, path: path, size: info.Size()}, nil
 }
 
-func (s *source) close() { s.f.Close() }
+// openLogSource opens a file of the log in the form that it has now.
+func openLogSource(path string) (*source, error) {
+	if !segment.IsCompressed(path) {
+		if s, err := openSource(path); !errors.Is(err, fs.ErrNotExist) {
+			return s, err
+		}
+	}
+	f, err := segment.OpenLogFile(vfs.OS, path)
+	if err != nil {
+		return nil, err
+	}
+	size, err := f.Size()
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return &source{content: f, closer: f, path: path, size: size}, nil
+}
+
+func (s *source) close() {
+	if s.closer != nil {
+		s.closer.Close()
+	}
+}
 
 // read reads len(b) bytes at off, or fewer at the end of the file.
 func (s *source) read(b []byte, off int64) (n int, err error) {

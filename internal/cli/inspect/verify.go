@@ -171,7 +171,7 @@ func (v *verifier) survey() error {
 func (v *verifier) openLog() (*Log, error) {
 	var all []RunFile
 	for _, dir := range v.o.Store.LogDirs {
-		files, err := listRun(dir)
+		files, err := listLog(dir)
 		if err != nil {
 			return nil, err
 		}

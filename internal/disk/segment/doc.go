@@ -30,7 +30,9 @@
 //  6. Close the original, and unlock the gate. Reads that are under way finish with the original.
 //
 // A start removes N.copy. If it finds both forms, the plain one wins. Nothing was written between steps 3 and 6, so both
-// are equal. Writing, removing and opening a file take its gate, so nobody mistakes a change of form for a deletion.
+// are equal. After an error, the file has the form that a start would choose, and takes no write until its directory is
+// synced. Writing, removing and opening a file take its gate, so nobody mistakes a change of form for a
+// deletion.
 //
 // A file stays plain if a sample of its blocks, or the whole copy, saves less than a twentieth. That is remembered until
 // the file is written to. After a restart, only the sample is read again. A marker file would lock RocketMQ out.
@@ -44,5 +46,5 @@
 // RocketMQ refuses to start if a file in the log's directory has another size than the configured one, or a name that
 // is not a number. So it opens no log that has a compressed file.
 //
-// The lock order is: Files.converting, form.gate, Handles.mu, Files.mu.
+// The lock order is: logForms.converting, form.gate, Handles.mu, Files.mu.
 package segment

@@ -14,6 +14,7 @@ import (
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/disk/zfile"
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
@@ -42,6 +43,7 @@ type Files struct {
 	dirs    []string // a new file that begins at offset s goes to dirs[s/size%newDirs]
 	newDirs int      // number of directories that get new files: the first ones
 	size    int64
+	forms   *logForms // nil unless the files are those of a log
 
 	mu     vsync.RWMutex
 	starts []int64       // offsets of the existing files, ascending
@@ -54,22 +56,23 @@ type Files struct {
 // because its size was not durable or because somebody truncated it, it is extended with zeros. Subdirectories and files
 // whose names are not offsets are ignored.
 func Open(handles *Handles, size int64, dirs ...string) (*Files, error) {
-	return open(handles, size, false, dirs, nil)
+	return open(handles, size, false, dirs, nil, nil)
 }
 
-// OpenWithOld is like Open, but also uses the files in further directories, which get no new files.
-func OpenWithOld(handles *Handles, size int64, dirs, old []string) (*Files, error) {
-	return open(handles, size, false, dirs, old)
+// OpenLog is like Open, but for files that can be compressed. It keeps up to cacheBytes of their plain blocks in memory.
+// It also uses the files in the directories old, which get no new files.
+func OpenLog(handles *Handles, size, cacheBytes int64, dirs, old []string) (*Files, error) {
+	return open(handles, size, false, dirs, old, &logForms{cache: zfile.NewCache(cacheBytes), of: map[int64]*form{}})
 }
 
 // OpenDerived is like Open, but for files that can be rebuilt. It removes empty and truncated files wherever they are. This
 // may leave gaps, or remove all later files.
 func OpenDerived(handles *Handles, size int64, dirs ...string) (*Files, error) {
-	return open(handles, size, true, dirs, nil)
+	return open(handles, size, true, dirs, nil, nil)
 }
 
-func open(handles *Handles, size int64, derived bool, dirs, old []string) (*Files, error) {
-	f := &Files{handles: handles, dirs: slices.Concat(dirs, old), newDirs: len(dirs), size: size}
+func open(handles *Handles, size int64, derived bool, dirs, old []string, forms *logForms) (*Files, error) {
+	f := &Files{handles: handles, dirs: slices.Concat(dirs, old), newDirs: len(dirs), size: size, forms: forms}
 	dirs = f.dirs
 	if len(dirs) > 1 {
 		f.dirOf = make(map[int64]int)
@@ -134,6 +137,9 @@ func (f *Files) repair(start, bytes int64, derived, whole bool) error {
 const usedBytes = 16
 
 func (f *Files) used(start int64) (bool, error) {
+	if f.Compressed(start) {
+		return true, nil
+	}
 	file, err := f.handles.fs.Open(f.path(start), os.O_RDONLY)
 	if err != nil {
 		return false, err
@@ -169,11 +175,16 @@ func (f *Files) list(i int, dir string, odd map[int64]int64) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
+	parse := ParseName
+	if err == nil && f.forms != nil {
+		parse = ParseLogName
+		entries, err = f.tidy(dir, entries)
+	}
 	if err != nil {
 		return fmt.Errorf("list %s: %w", dir, err)
 	}
 	for _, e := range entries {
-		start, ok := ParseName(e.Name())
+		start, ok := parse(e.Name())
 		if !ok || e.IsDir() {
 			continue
 		}
@@ -182,9 +193,14 @@ func (f *Files) list(i int, dir string, odd map[int64]int64) error {
 		if err != nil {
 			return fmt.Errorf("stat %s: %w", path, err)
 		}
+		m := &form{bytes: f.size}
 		switch {
 		case start%f.size != 0:
 			return fmt.Errorf("%s: its name is not a multiple of the configured file size %d: use the setting with which it was created, such as mappedFileSizeCommitLog", path, f.size)
+		case IsCompressed(path):
+			if m, err = f.compressedForm(path, info.Size()); err != nil {
+				return err
+			}
 		case info.Size() != f.size:
 			odd[start] = info.Size()
 		}
@@ -194,6 +210,9 @@ func (f *Files) list(i int, dir string, odd map[int64]int64) error {
 		f.starts = append(f.starts, start)
 		if f.dirOf != nil {
 			f.dirOf[start] = i
+		}
+		if f.forms != nil {
+			f.forms.of[start] = m
 		}
 	}
 	return nil
@@ -262,7 +281,14 @@ func (f *Files) dir(start int64) string {
 	return f.dirs[start/f.size%int64(f.newDirs)]
 }
 
-func (f *Files) path(start int64) string { return filepath.Join(f.dir(start), Name(start)) }
+func (f *Files) plainPath(start int64) string { return filepath.Join(f.dir(start), Name(start)) }
+
+func (f *Files) path(start int64) string {
+	if f.Compressed(start) {
+		return f.plainPath(start) + compressedSuffix
+	}
+	return f.plainPath(start)
+}
 
 // Path returns the path of the file that contains off, whether it exists or not.
 func (f *Files) Path(off int64) string { return f.path(f.Start(off)) }
@@ -278,6 +304,16 @@ func (f *Files) with(off int64, use func(h *handle, at int64) error) error {
 }
 
 func (f *Files) acquire(off int64) (*handle, error) {
+	m, err := f.enter(off)
+	if err != nil {
+		return nil, err
+	}
+	defer m.leave()
+	return f.acquireEntered(off)
+}
+
+// acquireEntered is acquire for a caller that has called enter.
+func (f *Files) acquireEntered(off int64) (*handle, error) {
 	if off < 0 || !f.Has(off) {
 		return nil, ErrGone
 	}
@@ -308,6 +344,9 @@ func (f *Files) Close() {
 	f.mu.Lock()
 	starts := f.starts
 	f.starts = nil
+	if f.forms != nil {
+		clear(f.forms.of)
+	}
 	f.mu.Unlock()
 	for _, start := range starts {
 		f.handles.drop(f, start)
@@ -335,7 +374,7 @@ func (f *Files) ReadAt(p []byte, off int64) (n int, err error) {
 
 // WriteAt writes p at off. All bytes must belong to one existing file.
 func (f *Files) WriteAt(p []byte, off int64) error {
-	return f.with(off, func(h *handle, at int64) error {
+	return f.change(off, func(h *handle, at int64) error {
 		if at+int64(len(p)) > f.size {
 			return fmt.Errorf("write %d bytes at %d of %s: beyond its end", len(p), at, f.path(h.key.start))
 		}
@@ -354,11 +393,18 @@ func (f *Files) Create(off int64) error {
 	if err := f.handles.fs.MkdirAll(dir); err != nil {
 		return err
 	}
-	file, err := vfs.CreateFile(f.handles.fs, filepath.Join(dir, Name(start)), f.size, 0)
-	if err == nil {
-		err = file.Close()
+	m, path := &form{compressed: f.fillsCompressedGap(start)}, filepath.Join(dir, Name(start))
+	if m.compressed {
+		path += compressedSuffix
 	}
+	file, err := f.handles.fs.Open(path, os.O_RDWR|os.O_CREATE)
 	if err != nil {
+		return err
+	}
+	if m.bytes, err = f.makeBlank(file, m.compressed); err != nil {
+		return errors.Join(err, file.Close(), f.handles.fs.Remove(path))
+	}
+	if err := file.Close(); err != nil {
 		return err
 	}
 	f.mu.Lock()
@@ -367,6 +413,9 @@ func (f *Files) Create(off int64) error {
 		f.starts = slices.Insert(f.starts, i, start)
 		if f.dirOf != nil {
 			f.dirOf[start] = slices.Index(f.dirs, dir)
+		}
+		if f.forms != nil {
+			f.forms.of[start] = m
 		}
 	}
 	return nil
@@ -384,7 +433,7 @@ func (f *Files) Allocate(off, n int64) error {
 
 // Zero fills [off, off+n) with zeros. The range must be in one file.
 func (f *Files) Zero(off, n int64) error {
-	return f.with(off, func(h *handle, at int64) error { return h.file.Zero(at, n) })
+	return f.change(off, func(h *handle, at int64) error { return h.file.Zero(at, n) })
 }
 
 // DataEnd returns the offset of the first hole in the file that contains off, or the end of the file if it has none.
@@ -429,14 +478,28 @@ func (f *Files) ModTime(off int64) (ms int64, err error) {
 // Remove removes the file that contains off. It does not sync the directory.
 func (f *Files) Remove(off int64) error {
 	start := f.Start(off)
-	path := f.path(start)
+	m := f.formOf(start)
+	if m != nil {
+		m.gate.Lock()
+		m.removed = true
+		defer m.gate.Unlock()
+	}
+	path := f.plainPath(start)
 	f.mu.Lock()
+	if m != nil && f.forms.of[start] == m {
+		delete(f.forms.of, start)
+	}
 	if i, ok := slices.BinarySearch(f.starts, start); ok {
 		f.starts = slices.Delete(f.starts, i, i+1)
 	}
 	f.mu.Unlock()
 	f.handles.drop(f, start)
-	if err := f.handles.fs.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if m != nil && (m.compressed || m.converted) {
+		if err := remove(f.handles.fs, path+compressedSuffix); err != nil {
+			return err
+		}
+	}
+	if err := remove(f.handles.fs, path); err != nil {
 		return err
 	}
 	if f.dirOf != nil {

@@ -207,7 +207,7 @@ func TestOldFolders(t *testing.T) {
 	if err := errors.Join(f.Create(0), f.Create(100), f.WriteAt([]byte("old"), 100)); err != nil {
 		t.Fatal(err)
 	}
-	f, err := OpenWithOld(h, 100, []string{a, b}, []string{old})
+	f, err := OpenLog(h, 100, 0, []string{a, b}, []string{old})
 	if err != nil {
 		t.Fatal(err)
 	}

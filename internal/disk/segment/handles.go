@@ -72,6 +72,9 @@ func (h *Handles) acquire(files *Files, start int64) (*handle, error) {
 	h.mu.Unlock()
 
 	file, err := files.openFile(start)
+	if err == nil {
+		file, err = files.openForm(file, start)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -163,12 +166,15 @@ func (h *Handles) unpin(files *Files, start int64) {
 }
 
 // drop removes a file from the cache, because it was removed from disk. Its current users can still use it.
-func (h *Handles) drop(files *Files, start int64) {
+// pinned reports whether it was pinned.
+func (h *Handles) drop(files *Files, start int64) (pinned bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if x := h.open[handleKey{files, start}]; x != nil {
+		pinned = x.pinned
 		_ = h.dropLocked(x) // the error does not matter: the file was removed
 	}
+	return pinned
 }
 
 func (h *Handles) dropLocked(x *handle) error {

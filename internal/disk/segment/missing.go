@@ -5,6 +5,7 @@ package segment
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -38,7 +39,11 @@ func (f *Files) openFile(start int64) (vfs.File, error) {
 	if file, err = fsys.Open(path, os.O_RDWR|os.O_CREATE); err != nil {
 		return nil, err
 	}
-	err = file.Truncate(f.size)
+	if !IsCompressed(path) {
+		err = file.Truncate(f.size)
+	} else if err = f.blankCompressedLocked(file, start); err != nil {
+		err = fmt.Errorf("replace %s: %w", path, err)
+	}
 	if err == nil {
 		err = file.Sync()
 	}
@@ -49,6 +54,17 @@ func (f *Files) openFile(start int64) (vfs.File, error) {
 		return nil, errors.Join(err, file.Close())
 	}
 	return file, nil
+}
+
+// blankCompressedLocked fills the replacement of a compressed file with zeros, unless another call has done so.
+func (f *Files) blankCompressedLocked(raw vfs.File, start int64) error {
+	if size, err := raw.Size(); size > 0 || err != nil {
+		return err
+	}
+	m := f.forms.of[start]
+	bytes, err := f.makeBlank(raw, true)
+	m.bytes, m.created, m.writes = bytes, 0, m.writes+1
+	return err
 }
 
 // Missing returns the offsets of the files that another program has deleted, and whose content is gone because they were
@@ -66,7 +82,7 @@ func (f *Files) Missing() (starts []int64, err error) {
 		}
 	}
 	for _, start := range expected {
-		if exists[Name(start)] {
+		if exists[filepath.Base(f.path(start))] {
 			continue
 		}
 		switch err := f.with(start, func(*handle, int64) error { return nil }); {

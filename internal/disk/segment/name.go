@@ -6,10 +6,25 @@ package segment
 import (
 	"fmt"
 	"strconv"
+	"strings"
 )
 
 // nameDigits is the number of decimal digits in a file name.
 const nameDigits = 20
+
+// These suffixes follow the name of a log file.
+const (
+	compressedSuffix = ".compressed"
+	copySuffix       = ".copy" // marks the unfinished copy in the other form
+)
+
+// IsCompressed reports whether a name or path is that of a compressed log file.
+func IsCompressed(name string) bool { return strings.HasSuffix(name, compressedSuffix) }
+
+// ParseLogName is like ParseName, but also accepts the name of a compressed file.
+func ParseLogName(name string) (start int64, ok bool) {
+	return ParseName(strings.TrimSuffix(name, compressedSuffix))
+}
 
 // Name returns the name of the file that begins at an offset (RocketMQ: UtilAll.offset2FileName).
 func Name(start int64) string { return fmt.Sprintf("%0*d", nameDigits, start) }

@@ -11,6 +11,7 @@ import (
 	"os"
 
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/disk/zfile"
 )
 
 // FailedReads returns how many reads of the files of this cache the disk has failed.
@@ -29,6 +30,9 @@ func (h *Handles) read(file vfs.File, p []byte, at int64) (int, error) {
 func (h *Handles) DoubtLosses(doubt func(dir string) (reason error)) { h.doubt = doubt }
 
 func (f *Files) read(file vfs.File, p []byte, at int64) (int, error) {
+	if _, ok := file.(*zfile.File); ok { // It calls this method for its own reads, see doubted.
+		return file.ReadAt(p, at)
+	}
 	h := f.handles
 	n, err := h.read(file, p, at)
 	if err == nil || h.doubt == nil || errors.Is(err, io.EOF) || !vfs.DataLost(err) {
@@ -40,7 +44,8 @@ func (f *Files) read(file vfs.File, p []byte, at int64) (int, error) {
 	return file.ReadAt(p, at) // the disk may have recovered just before doubt has tested it
 }
 
-// Probe opens the file that contains off with a new descriptor, and reads that byte. A missing file is no error.
+// Probe opens the file that contains off with a new descriptor, and reads that byte, or the first one of a compressed
+// file. A missing file is no error.
 func (f *Files) Probe(off int64) error {
 	file, err := f.handles.fs.Open(f.Path(off), os.O_RDONLY)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -50,6 +55,10 @@ func (f *Files) Probe(off int64) error {
 		f.handles.failedReads.Add(1)
 		return err
 	}
-	_, err = f.handles.read(file, make([]byte, 1), off-f.Start(off))
+	at := off - f.Start(off)
+	if f.Compressed(off) {
+		at = 0
+	}
+	_, err = f.handles.read(file, make([]byte, 1), at)
 	return errors.Join(err, file.Close())
 }

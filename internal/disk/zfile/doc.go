@@ -8,7 +8,7 @@
 //   - A frame is one version of a block, with a head that names the block. Frames are only added at the end of the file,
 //     and the last frame of a block is the valid one.
 //   - The table at the start of the file has an entry for each block, which locates that frame. Entries are read when
-//     they are needed, so an open file takes no memory for them. All files of the process share one cache of blocks.
+//     they are needed, so an open file takes no memory for them. Several files share one Cache of blocks.
 //
 // # Writes
 //
@@ -20,9 +20,11 @@
 // # Damage
 //
 //   - One flipped bit in a frame is located with the frame's CRC, and corrected. In a loose frame, it stays one bit.
-//   - A block with other damage reads as zeros. So does one that is cut off, or that the disk cannot read. The content
-//     must have checksums of its own.
-//   - Damaged entries are rebuilt from the heads of the frames, and a damaged head from its entry.
+//   - A block with other damage reads as zeros, and so does one that is cut off. So the content must have checksums of
+//     its own. Such zeros are never cached.
+//   - If the disk cannot read a block, the caller gets that error.
+//   - Damaged entries are rebuilt from the heads of the frames, and a damaged head from its entry. The rebuilt table
+//     stays in memory until the file is closed, because it may not be possible to write it.
 //   - A damaged header is replaced, because the caller knows the size.
 //
 // Corrections are written back, unless the file is read-only.

@@ -10,13 +10,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"math"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 
+	"github.com/goddard-mq/goddard/internal/disk/segment"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -31,14 +30,12 @@ type logFile struct {
 // logFiles returns the files of a log in order.
 func logFiles(fsys vfs.FS, dirs []string) (files []logFile, _ error) {
 	for _, dir := range dirs {
-		entries, err := fsys.ReadDir(dir)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		listed, err := segment.ListLog(fsys, dir)
+		if err != nil {
 			return nil, err
 		}
-		for _, e := range entries {
-			if begin, err := strconv.ParseInt(e.Name(), 10, 64); err == nil {
-				files = append(files, logFile{filepath.Join(dir, e.Name()), begin})
-			}
+		for _, f := range listed {
+			files = append(files, logFile{f.Path, f.Start})
 		}
 	}
 	slices.SortFunc(files, func(a, b logFile) int { return cmp.Compare(a.begin, b.begin) })
@@ -47,7 +44,7 @@ func logFiles(fsys vfs.FS, dirs []string) (files []logFile, _ error) {
 
 // head returns up to size bytes from the start of the file.
 func (f logFile) head(fsys vfs.FS, size int64) ([]byte, error) {
-	file, err := fsys.Open(f.path, os.O_RDONLY)
+	file, err := segment.OpenLogFile(fsys, f.path)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +71,7 @@ func saveTail(fsys vfs.FS, logDirs []string, from int64, dir string) (saved []st
 }
 
 func (f logFile) copyRecords(fsys vfs.FS, from int64, path string) (messages int, err error) {
-	in, err := fsys.Open(f.path, os.O_RDONLY)
+	in, err := segment.OpenLogFile(fsys, f.path)
 	if err != nil {
 		return 0, err
 	}
@@ -98,7 +95,7 @@ func (f logFile) copyRecords(fsys vfs.FS, from int64, path string) (messages int
 func lastStored(fsys vfs.FS, logDirs []string, from int64) (int64, error) {
 	files, err := logFiles(fsys, logDirs)
 	for _, f := range slices.Backward(files) {
-		in, err := fsys.Open(f.path, os.O_RDONLY)
+		in, err := segment.OpenLogFile(fsys, f.path)
 		if err != nil {
 			return 0, err
 		}

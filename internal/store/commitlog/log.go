@@ -54,7 +54,7 @@ type Config struct {
 	FlushLeast    int64
 	FlushThorough time.Duration
 
-	TailBytes        int64 // is how many of the newest bytes of the log stay in memory
+	TailBytes        int64 // is how many of the newest bytes of the log stay in memory, and of compressed files
 	CopyCacheBytes   int64 // is how many of the newest bytes a follower keeps in the page cache; 0 means no limit
 	PendingBytes     int64 // limits the total size of the records that wait to be written or wait for followers
 	PreallocateBytes int64 // is the disk space that is reserved beyond the end of the log
@@ -150,10 +150,13 @@ type Log struct {
 	Stats Stats
 }
 
+// leastBlockCache is the memory for the blocks of compressed files if Config.TailBytes is smaller.
+const leastBlockCache = 1 << 20
+
 // Open lists the files of the log. The caller then scans the files to find the end of the log, and passes that offset
 // to Start.
 func Open(cfg Config) (*Log, error) {
-	files, err := segment.OpenWithOld(cfg.Handles, cfg.FileSize, cfg.Dirs, cfg.OldDirs)
+	files, err := segment.OpenLog(cfg.Handles, cfg.FileSize, max(cfg.TailBytes, leastBlockCache), cfg.Dirs, cfg.OldDirs)
 	if err != nil {
 		return nil, fmt.Errorf("open the commit log: %w", err)
 	}
