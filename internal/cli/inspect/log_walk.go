@@ -249,7 +249,7 @@ type physicalReader struct {
 }
 
 func (r physicalReader) ReadAt(b []byte, physical int64) (int, error) {
-	return r.src.f.ReadAt(b, physical-r.start)
+	return r.src.content.ReadAt(b, physical-r.start)
 }
 
 // bytes returns n bytes from pos on, or fewer at the end of the file.
