@@ -5,8 +5,9 @@
 //
 //	site DOCS OUT
 //
-// The command copies the folder DOCS to the new folder OUT. It writes mdBook's navigation, SUMMARY.md, from the tables
-// of contents for users and for internals. Links to files outside the manual become links to the repository.
+// The command copies the folder DOCS to the new folder OUT. It writes mdBook's navigation, SUMMARY.md, from the table
+// of contents. The internals are no part of the manual, and are left out. Links to them and to other files outside the
+// manual become links to the repository.
 package main
 
 import (
@@ -22,9 +23,12 @@ import (
 // repositoryURL is where a browser finds the files of the repository.
 const repositoryURL = "https://github.com/goddard-mq/goddard/blob/main/"
 
+// internals is the folder of the pages for maintainers.
+const internals = "internals/"
+
 var (
-	// relativeLink matches the target of a Markdown link that begins with the parent folder.
-	relativeLink = regexp.MustCompile(`\]\((\.\./[^)\s]+)\)`)
+	// relativeLink matches the target of a Markdown link that is a relative path.
+	relativeLink = regexp.MustCompile(`\]\(([^):#\s][^):\s]*)\)`)
 	// contentsEntry matches a list item that begins with a link to a page. The groups are the item up to the end of
 	// the link, and the path of the page.
 	contentsEntry = regexp.MustCompile(`^( *- \[[^]]+\]\(([^)#:]+\.md)\))`)
@@ -59,15 +63,14 @@ func prepare(docs fs.FS, out string) error {
 	if err != nil {
 		return err
 	}
-	summary := "# Summary\n"
-	for _, table := range []struct{ title, folder string }{{"Contents", ""}, {"Internals", "internals/"}} {
-		contents, err := fs.ReadFile(docs, table.folder+"README.md")
-		if err != nil {
-			return fmt.Errorf("read a table of contents: %w", err)
-		}
-		summary += navigation(table.title, table.folder, string(contents))
+	if err := os.RemoveAll(filepath.Join(out, internals)); err != nil {
+		return fmt.Errorf("leave out the internals: %w", err)
 	}
-	return os.WriteFile(filepath.Join(out, "SUMMARY.md"), []byte(summary), 0o644)
+	contents, err := fs.ReadFile(docs, "README.md")
+	if err != nil {
+		return fmt.Errorf("read the table of contents: %w", err)
+	}
+	return os.WriteFile(filepath.Join(out, "SUMMARY.md"), []byte(navigation(string(contents))), 0o644)
 }
 
 // linkToRepository returns the text of a page, with each link that leaves the manual changed to a URL.
@@ -75,27 +78,26 @@ func prepare(docs fs.FS, out string) error {
 func linkToRepository(page, text string) string {
 	return relativeLink.ReplaceAllStringFunc(text, func(link string) string {
 		target := path.Join(path.Dir(page), relativeLink.FindStringSubmatch(link)[1])
-		inRepository, leaves := strings.CutPrefix(target, "../")
-		if !leaves {
+		if !strings.HasPrefix(target, "../") && !strings.HasPrefix(target, internals) {
 			return link
 		}
-		return "](" + repositoryURL + inRepository + ")"
+		return "](" + repositoryURL + path.Join("docs", target) + ")"
 	})
 }
 
-// navigation returns the part of SUMMARY.md for the table of contents of a folder.
+// navigation returns SUMMARY.md for a table of contents.
 // Each heading of the second level becomes a part,
 // and each list item that begins with a link to a page of the manual becomes a chapter.
-func navigation(title, folder, contents string) string {
+func navigation(contents string) string {
 	var summary strings.Builder
-	summary.WriteString("\n---\n\n- [" + title + "](" + folder + "README.md)\n")
+	summary.WriteString("# Summary\n\n- [Contents](README.md)\n")
 	for line := range strings.Lines(contents) {
 		if title, isPart := strings.CutPrefix(line, "## "); isPart {
 			summary.WriteString("\n# " + title + "\n")
 		}
 		entry := contentsEntry.FindStringSubmatch(line)
 		if entry != nil && !strings.HasPrefix(entry[2], "../") {
-			summary.WriteString(strings.Replace(entry[1], "](", "]("+folder, 1) + "\n")
+			summary.WriteString(entry[1] + "\n")
 		}
 	}
 	return summary.String()

@@ -16,6 +16,7 @@ func TestPrepare(t *testing.T) {
 		"README.md": {Data: []byte("# Manual\n\nSee [a page](start/a.md).\n\n## Start\n\n" +
 			"- [A](start/a.md): see also [B](start/b.md).\n  - [B](start/b.md): more.\n- [Changes](../CHANGELOG.md): news.\n")},
 		"start/a.md":          {Data: []byte("[inside](../README.md#start), [outside](../../deploy/alerts.yml), [near](b.md)")},
+		"start/b.md":          {Data: []byte("[detail](../internals/c.md#d), [here](#e), [web](https://example.com/f)")},
 		"internals/README.md": {Data: []byte("- [C](c.md): for maintainers.\n")},
 		"images/a.svg":        {Data: []byte("](../../x)")},
 	}
@@ -23,9 +24,12 @@ func TestPrepare(t *testing.T) {
 	if err := prepare(docs, out); err != nil {
 		t.Fatal(err)
 	}
+	if _, err := os.Stat(filepath.Join(out, internals)); !os.IsNotExist(err) {
+		t.Errorf("the site has the internals: %v", err)
+	}
 	for file, want := range map[string]string{
-		"SUMMARY.md": "# Summary\n\n---\n\n- [Contents](README.md)\n\n# Start\n\n- [A](start/a.md)\n  - [B](start/b.md)\n" +
-			"\n---\n\n- [Internals](internals/README.md)\n- [C](internals/c.md)\n",
+		"SUMMARY.md":   "# Summary\n\n- [Contents](README.md)\n\n# Start\n\n- [A](start/a.md)\n  - [B](start/b.md)\n",
+		"start/b.md":   "[detail](" + repositoryURL + "docs/internals/c.md#d), [here](#e), [web](https://example.com/f)",
 		"start/a.md":   "[inside](../README.md#start), [outside](" + repositoryURL + "deploy/alerts.yml), [near](b.md)",
 		"images/a.svg": "](../../x)",
 	} {
