@@ -4,16 +4,13 @@
 package ops
 
 import (
-	"context"
 	"encoding/json"
 	"net/http"
 	"reflect"
-	"slices"
 	"strings"
 	"time"
 	"unicode"
 
-	"github.com/goddard-mq/goddard/internal/console/account"
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/apierror"
 	"github.com/goddard-mq/goddard/internal/console/display"
@@ -193,41 +190,4 @@ func schemaName(t reflect.Type) string {
 	capitals := len(name) - len(strings.TrimLeftFunc(name, unicode.IsUpper))
 	firstWord := max(capitals-1, 1) // CPUUse becomes CPUUse.
 	return strings.ToLower(name[:firstWord]) + name[firstWord:]
-}
-
-type referencePage struct {
-	Operations []operationRow `json:"operations" doc:"all operations of the API, sorted by path"`
-}
-
-// operationRow is an operation in the list for people.
-type operationRow struct {
-	Method     string         `json:"method" doc:"HTTP method of the operation"`
-	Path       string         `json:"path" doc:"path of the operation, including /api/v1; a name in braces is a parameter"`
-	Action     string         `json:"action" doc:"summary of what the operation does"`
-	Role       account.Role   `json:"role" doc:"lowest role that may call the operation: viewer, operator or admin"`
-	Parameters []parameterRow `json:"parameters" doc:"parameters of the operation, whether in the path, the query or the body"`
-}
-
-type parameterRow struct {
-	Name string `json:"name" doc:"name of the parameter"`
-	Text string `json:"text" doc:"description of the parameter, with its allowed values"`
-}
-
-func showReference(context.Context, *api.Call, *api.None) (*referencePage, error) {
-	p := &referencePage{Operations: []operationRow{}}
-	for _, o := range Operations() {
-		row := operationRow{Method: o.Method, Path: api.Prefix + o.Path, Action: o.Action, Role: o.Needs, Parameters: []parameterRow{}}
-		for _, f := range reflect.VisibleFields(o.In) {
-			if name := api.NameOf(f); !f.Anonymous && name != "" {
-				text := descriptionOf(o.In, f)
-				if allowed := f.Tag.Get("enum"); allowed != "" {
-					text = strings.TrimPrefix(text+"; one of "+strings.ReplaceAll(allowed, "|", ", "), "; ")
-				}
-				row.Parameters = append(row.Parameters, parameterRow{name, text})
-			}
-		}
-		p.Operations = append(p.Operations, row)
-	}
-	slices.SortStableFunc(p.Operations, func(a, b operationRow) int { return strings.Compare(a.Path, b.Path) })
-	return p, nil
 }
