@@ -88,6 +88,7 @@ const (
 	groupMessages = "messages"
 	groupCluster  = "cluster"
 	groupStore    = "store"
+	groupRocketMQ = "rocketmq"
 )
 
 // firstSteps is the start of the help. A test runs these lines.
@@ -129,6 +130,7 @@ func newRoot(add func(root *cobra.Command)) *cobra.Command {
 		&cobra.Group{ID: groupMessages, Title: "Messages:"},
 		&cobra.Group{ID: groupCluster, Title: "Cluster:"},
 		&cobra.Group{ID: groupStore, Title: "Files of a store:"},
+		&cobra.Group{ID: groupRocketMQ, Title: "RocketMQ's separate roles and admin tool:"},
 	)
 	add(root)
 	command.CheckArgs(root)
@@ -146,10 +148,6 @@ func addAll(root *cobra.Command) {
 	broker.AddCommand(clustercmd.NewBrokerForget())
 	addTo(root, groupServers,
 		servercmd.NewServer(),
-		servercmd.NewNameServer(),
-		broker,
-		servercmd.NewController(),
-		servercmd.NewProxy(),
 		servercmd.NewConsole(),
 		servercmd.NewDoctor(),
 		servercmd.NewHealth(),
@@ -183,11 +181,17 @@ func addAll(root *cobra.Command) {
 		clustercmd.NewMigrate(),
 		clustercmd.NewMirror(),
 		contextcmd.NewContext(),
-		newMQAdmin(),
 	)
 	addTo(root, groupStore,
 		storecmd.NewDump(),
 		storecmd.NewVerify(),
+	)
+	addTo(root, groupRocketMQ,
+		servercmd.NewNameServer(),
+		broker,
+		servercmd.NewController(),
+		servercmd.NewProxy(),
+		newMQAdmin(),
 	)
 	root.AddCommand(newVersion())
 	addNamespaces(root)

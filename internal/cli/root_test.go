@@ -3,7 +3,10 @@
 
 package cli
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestServerIsTheSameWithoutTheOtherCommands(t *testing.T) {
 	t.Parallel()
@@ -15,5 +18,20 @@ func TestServerIsTheSameWithoutTheOtherCommands(t *testing.T) {
 	}
 	if got, want := alone[0].UsageString(), among.UsageString(); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+func TestHelpListsRocketMQsRolesAfterTheEverydayCommands(t *testing.T) {
+	t.Parallel()
+	everyday, later, _ := strings.Cut(Commands().UsageString(), "RocketMQ's separate roles")
+	for section, names := range map[string][]string{
+		everyday: {"server", "produce", "status", "topic"},
+		later:    {"nameserver", "broker", "controller", "proxy", "mqadmin"},
+	} {
+		for _, name := range names {
+			if !strings.Contains(section, "\n  "+name+" ") {
+				t.Errorf("%s is missing in:\n%s", name, section)
+			}
+		}
 	}
 }
