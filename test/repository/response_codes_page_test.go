@@ -25,13 +25,19 @@ var (
 	codeUse = regexp.MustCompile(`\b(?:protocol\.|pb\.Code_)\w+`)
 )
 
-// Each response code that the source of the servers names has a row on the page, with the right number.
+// Each response code that the source of the servers names has a row with the right number, on the page for users or
+// on that of the controllers.
 func TestResponseCodesPageIsComplete(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../docs/reference/response-codes.md")
 	if err != nil {
 		t.Fatal(err)
 	}
+	ofControllers, err := os.ReadFile("../../docs/internals/controller-codes.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	page = append(page, ofControllers...)
 	rows := responseCodeRows(t)
 	// These packages only read responses, also those of RocketMQ's servers.
 	tools := []string{"admin", "cli", "console", "testcluster"}
