@@ -13,18 +13,50 @@ import (
 	"github.com/goddard-mq/goddard/internal/cli/render"
 )
 
+const benchVerifyHelp = `Send and consume numbered messages on temporary topics, while you restart servers or cut connections.
+Some transactions are rolled back, and some are left to the broker's check. At the end, read the topics
+again, which finds messages that disappeared after their delivery, and delete them. This also works with
+RocketMQ's brokers.
+
+Ctrl-C ends the sending, and the check goes on. A second Ctrl-C leaves the topics and groups behind.
+
+The result has a row for each kind of message. A star marks the columns that fail the run:
+  ACKNOWLEDGED     successful sends, and committed transactions
+  FAILED           sends that were refused, or whose outcome is unknown
+  LOST *           acknowledged messages that were not delivered, or are no longer stored
+  REPEATED         further deliveries of a message
+  REORDERED *      acknowledged ordered messages that first arrived after a later one
+  EARLY *          timed messages that came before their delay of 5 s; fails beyond --early-tolerance
+  UNEXPECTED *     damaged or foreign messages, and those of uncommitted transactions
+  SEND PAUSE       the longest time between two acknowledgements in one queue
+  DELIVERY PAUSE   the longest time between two new messages from one queue
+
+The pauses are those of the Go client with its defaults. Other clients can wait longer. --output json adds
+the queue and the time of each pause.
+
+A message counts as not delivered only after all queues of its topic have worked for --wait. The result is
+"inconclusive" if a queue stays down for that time or cannot be read from its beginning, or if faults split
+the numbers of one kind into 250,000 ranges. The exit code is 0 only if the result is "passed" and the
+cleanup has succeeded.
+
+For a valid result:
+  - Keep --duration shorter than the retention time.
+  - Keep --wait longer than transactionTimeOut plus transactionCheckInterval.
+  - Give a high --rate more --queues, because each queue has one send at a time.
+  - Drain no broker group during the run.
+  - With RocketMQ 5, keep --early-tolerance at timerPrecisionMs or above.
+  - With RocketMQ 4, keep delay level 2 at 5 s.
+
+The user needs the rights Create, Get, Pub, Sub and Delete on Topic:goddard-verify-* and
+Group:goddard-verify-*. A user who is confined to a namespace needs the role admin for the cleanup.`
+
 func newBenchVerify() *cobra.Command {
 	c := verify.DefaultConfig()
 	var f command.ClusterFlags
 	cmd := &cobra.Command{
 		Use:   "verify",
 		Short: "Check that no message is lost while servers fail",
-		Long: "Send and consume numbered messages on temporary topics, while you restart servers or cut connections.\n" +
-			"At the end, read the topics again, and delete them. The result shows lost, repeated, reordered and early\n" +
-			"messages, and the longest pauses. This also works with RocketMQ's brokers.\n\n" +
-			"Ctrl-C ends the sending, and the check goes on. A second Ctrl-C leaves the topics and groups behind.\n\n" +
-			"The exit code is 1 after a lost, reordered, unexpected or too early message, and if the topics cannot\n" +
-			"be read or deleted at the end. Failed sends and repeated messages do not change the exit code.",
+		Long:  benchVerifyHelp,
 		Example: "  goddard bench verify\n" +
 			"  goddard bench verify --duration 24h --progress 1m --output json\n" +
 			"  goddard bench verify --kinds plain,ordered --rate 2000 --queues 8",

@@ -20,7 +20,7 @@ func newOffsetDelete() *cobra.Command {
 		Use:   "delete GROUP TOPIC",
 		Short: "Forget a topic that a group no longer reads",
 		Long: `Delete the offsets of a group in one topic. The topic then no longer counts as lag of the group, and
-its unread messages no longer hold the log. If the group subscribes to the topic again, it starts like
+retention no longer keeps its unread messages. If the group subscribes to the topic again, it starts like
 a new group.
 
 The command is refused while a connected member subscribes to the topic, or the group has lanes.`,

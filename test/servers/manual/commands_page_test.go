@@ -6,8 +6,11 @@
 package manual_test
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -37,76 +40,161 @@ func TestHelpTextBecomesMarkdown(t *testing.T) {
 	}
 }
 
-// commandsPage returns a table of contents, followed by a section for each command.
-func commandsPage(root *cobra.Command) string {
-	var contents, sections strings.Builder
-	var add func(cmd *cobra.Command, depth int)
-	add = func(cmd *cobra.Command, depth int) {
-		name := cmd.CommandPath()
-		anchor := strings.ReplaceAll(name, " ", "-")
-		indent := strings.Repeat("    ", depth)
-		fmt.Fprintf(&contents, "%s- [%s](#%s): %s\n", indent, name, anchor, proseAsMarkdown(cmd.Short))
-		sections.WriteString(commandSection(cmd, depth))
-		for _, sub := range cmd.Commands() {
-			if sub.IsAvailableCommand() {
-				add(sub, depth+1)
-			}
+func TestSharedFlagsAreDescribedOnce(t *testing.T) {
+	t.Parallel()
+	root := &cobra.Command{Use: "goddard"}
+	add := func(name, flag, usage string) {
+		cmd := &cobra.Command{Use: name, Run: func(*cobra.Command, []string) {}}
+		cmd.Flags().Bool(flag, false, usage)
+		root.AddCommand(cmd)
+	}
+	for i := range sharedFrom {
+		add(fmt.Sprint("list", i), "all", "the usual meaning")
+	}
+	add("purge", "all", "another meaning")
+	add("server", "dev", "a flag of servers")
+	add("broker", "dev", "a flag of servers")
+	page := commandsPage(root)
+	for text, want := range map[string]int{
+		"the usual meaning":                      1,
+		"another meaning":                        1,
+		"a flag of servers":                      1,
+		"[Shared flags](#shared-flags): `--all`": sharedFrom,
+		"(#goddard-server): `--dev`":             1,
+	} {
+		if got := strings.Count(page, text); got != want {
+			t.Errorf("%q occurs %d times, want %d:\n%s", text, got, want, page)
 		}
 	}
-	// Commands without a group come last, as in the help.
-	for _, group := range append(root.Groups(), &cobra.Group{Title: "Other commands:"}) {
-		fmt.Fprintf(&contents, "\n**%s**\n\n", strings.TrimSuffix(group.Title, ":"))
-		for _, cmd := range root.Commands() {
-			if cmd.GroupID == group.ID && cmd.IsAvailableCommand() {
-				add(cmd, 0)
-			}
-		}
-	}
-	return "## Contents\n" + contents.String() + sections.String()
 }
 
-// commandSection returns the description, the usage, the flags and the examples of a command.
-func commandSection(cmd *cobra.Command, depth int) string {
-	var page strings.Builder
-	description := cmd.Long
-	if description == "" {
-		description = cmd.Short + "."
-	}
-	fmt.Fprintf(&page, "\n%s %s\n\n", strings.Repeat("#", depth+2), cmd.CommandPath())
-	fmt.Fprintf(&page, "%s\n\n", helpAsMarkdown(description))
+// sharedFrom is the number of commands from which a flag is described only once, among the shared flags.
+const sharedFrom = 5
 
-	flags := flagList(cmd.LocalFlags())
-	usage := cmd.UseLine()
-	if cmd.HasAvailableSubCommands() && flags == "" {
-		usage = cmd.CommandPath() + " COMMAND"
+// flagItem is a flag as the help shows it. Two flags are the same only if their types, defaults and descriptions are too.
+type flagItem struct{ name, markdown string }
+
+// commandsPage returns a table of the top commands, the shared flags, and a section for each command.
+func commandsPage(root *cobra.Command) string {
+	var page strings.Builder
+	var commands []*cobra.Command
+	page.WriteString("## Contents\n")
+	// Commands without a group come last, as in the help.
+	for _, group := range append(root.Groups(), &cobra.Group{Title: "Other commands:"}) {
+		fmt.Fprintf(&page, "\n**%s**\n\n", strings.TrimSuffix(group.Title, ":"))
+		for _, cmd := range root.Commands() {
+			if cmd.GroupID == group.ID && cmd.IsAvailableCommand() {
+				fmt.Fprintf(&page, "- %s: %s\n", commandLink(cmd), proseAsMarkdown(cmd.Short))
+				commands = append(commands, withSubcommands(cmd)...)
+			}
+		}
 	}
-	fmt.Fprintf(&page, "Usage:\n\n```text\n%s\n```\n", usage)
-	if len(cmd.Aliases) > 0 {
-		fmt.Fprintf(&page, "\nAliases: `%s`\n", strings.Join(cmd.Aliases, "`, `"))
+	server, _, _ := root.Find([]string{"server"})
+	shared := sharedFlags(commands, flagsOf(server))
+	page.WriteString("\n## Shared flags\n\nEach command names those of these flags that it has.\n\n")
+	for _, flag := range shared {
+		page.WriteString(flag.markdown)
 	}
-	if flags != "" {
-		fmt.Fprintf(&page, "\nFlags:\n\n%s", flags)
-	}
-	if cmd.Example != "" {
-		examples := strings.ReplaceAll("\n"+cmd.Example, "\n  ", "\n")
-		fmt.Fprintf(&page, "\nExamples:\n\n```sh%s\n```\n", examples)
+	for _, cmd := range commands {
+		page.WriteString(commandSection(cmd, shared, server))
 	}
 	return page.String()
 }
 
-// flagList returns a list item for each flag that the help shows.
-func flagList(flags *pflag.FlagSet) string {
-	var list strings.Builder
-	flags.VisitAll(func(flag *pflag.Flag) {
+// withSubcommands returns a command, followed by all commands below it.
+func withSubcommands(cmd *cobra.Command) []*cobra.Command {
+	all := []*cobra.Command{cmd}
+	for _, sub := range cmd.Commands() {
+		if sub.IsAvailableCommand() {
+			all = append(all, withSubcommands(sub)...)
+		}
+	}
+	return all
+}
+
+func commandLink(cmd *cobra.Command) string {
+	return fmt.Sprintf("[%s](#%s)", cmd.Name(), strings.ReplaceAll(cmd.CommandPath(), " ", "-"))
+}
+
+// sharedFlags returns the flags that many commands have, except those of the server. If a name has several meanings, only
+// the most frequent one is shared.
+func sharedFlags(commands []*cobra.Command, ofServer []flagItem) []flagItem {
+	uses := map[flagItem]int{}
+	for _, cmd := range commands {
+		for _, flag := range flagsOf(cmd) {
+			uses[flag]++
+		}
+	}
+	maps.DeleteFunc(uses, func(flag flagItem, n int) bool { return n < sharedFrom || slices.Contains(ofServer, flag) })
+	flags := slices.SortedFunc(maps.Keys(uses), func(a, b flagItem) int {
+		return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(uses[b], uses[a]), cmp.Compare(a.markdown, b.markdown))
+	})
+	return slices.CompactFunc(flags, func(a, b flagItem) bool { return a.name == b.name })
+}
+
+// commandSection returns the description, the usage, the flags and the examples of a command. It only names the flags
+// that are shared, or that the server has too.
+func commandSection(cmd *cobra.Command, shared []flagItem, server *cobra.Command) string {
+	blocks := []string{
+		strings.Repeat("#", len(strings.Fields(cmd.CommandPath()))) + " " + cmd.CommandPath(),
+		helpAsMarkdown(cmp.Or(cmd.Long, cmd.Short+".")),
+	}
+	addList := func(title string, items []string) {
+		if len(items) > 0 {
+			blocks = append(blocks, title+": "+strings.Join(items, ", "))
+		}
+	}
+	var subcommands []string
+	for _, sub := range cmd.Commands() {
+		if sub.IsAvailableCommand() {
+			subcommands = append(subcommands, commandLink(sub))
+		}
+	}
+	addList("Commands", subcommands)
+	// Without arguments, the usage would only repeat the heading.
+	if strings.Contains(cmd.Use, " ") {
+		blocks = append(blocks, "Usage: `"+strings.TrimSuffix(cmd.UseLine(), " [flags]")+"`")
+	}
+	if len(cmd.Aliases) > 0 {
+		blocks = append(blocks, "Aliases: `"+strings.Join(cmd.Aliases, "`, `")+"`")
+	}
+	var own string
+	var sharedNames, serverNames []string
+	ofServer := flagsOf(server)
+	for _, flag := range flagsOf(cmd) {
+		switch name := "`--" + flag.name + "`"; {
+		case slices.Contains(shared, flag):
+			sharedNames = append(sharedNames, name)
+		case cmd != server && slices.Contains(ofServer, flag):
+			serverNames = append(serverNames, name)
+		default:
+			own += flag.markdown
+		}
+	}
+	if own != "" {
+		blocks = append(blocks, strings.TrimSuffix(own, "\n"))
+	}
+	addList("Flags as for "+commandLink(server), serverNames)
+	addList("[Shared flags](#shared-flags)", sharedNames)
+	if cmd.Example != "" {
+		blocks = append(blocks, "```sh"+strings.ReplaceAll("\n"+cmd.Example, "\n  ", "\n")+"\n```")
+	}
+	return "\n" + strings.Join(blocks, "\n\n") + "\n"
+}
+
+// flagsOf returns the flags that the help of a command shows, without those that it inherits.
+func flagsOf(cmd *cobra.Command) (flags []flagItem) {
+	cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
 		// Package pflag formats the line, so that types and defaults are the same as in the help.
 		single := pflag.NewFlagSet("", pflag.ContinueOnError)
 		single.AddFlag(flag)
 		syntax, text, shown := strings.Cut(strings.TrimSpace(single.FlagUsages()), "  ")
 		if shown {
-			fmt.Fprintf(&list, "- `%s`: %s\n", syntax, proseAsMarkdown(strings.Join(strings.Fields(text), " ")))
+			text = proseAsMarkdown(strings.Join(strings.Fields(text), " "))
+			flags = append(flags, flagItem{flag.Name, fmt.Sprintf("- `%s`: %s\n", syntax, text)})
 		}
 	})
-	return list.String()
+	return flags
 }
 
 var (

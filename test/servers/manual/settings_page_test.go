@@ -27,35 +27,78 @@ var settingsTables = []struct {
 	{config.AtStartOnly, "Changes need a restart, and requests cannot make them"},
 }
 
+// commonSettings lists the broker's settings that people choose, by subject. The page begins with them.
+var commonSettings = []struct{ subject, keys string }{
+	{"Retention and disk", `fileReservedTime unreadReservedTime fileReservedBytes diskMaxUsedSpaceRatio diskSpaceCleanForciblyRatio
+		diskSpaceWarningLevelRatio compressLogAfter queueIndex`},
+	{"Copies", "flushDiskType allAckInSyncStateSet inSyncReplicas minInSyncReplicas brokerElectionPriority replicationCompression"},
+	{"Backups and tiered storage", "backupURL backupInterval backupKeep backupKeyFile tieredStoreURL"},
+	{"Topics and groups", "autoCreateTopicEnable autoCreateSubscriptionGroup enableNamespaces enableMixedMessageType"},
+	{"Messages", `maxMessageSize timerMaxDelaySec messageDelayLevel transactionTimeOut transactionCheckInterval dedupMaxIds
+		traceTopicEnable`},
+	{"Consumers", `memberExpirySeconds filterRolloutTimeout rocketmq.broker.rebalance.lockMaxLiveTime stuckConsumerTimeout
+		fallingBehindTimeout`},
+	{"Operation", `brokerClusterName proxyProtocolTrustedAddresses upgradeFinishDelaySeconds scrubInterval metricsExporterType
+		metricsGrpcExporterTarget metricsLabel`},
+}
+
+var terseValues = strings.NewReplacer("a whole number of ", "", "a whole number, ", "", "a whole number from ", "", "true or false", "boolean")
+
+// settingRow returns the row of a setting in a table.
+func settingRow(t *testing.T, e config.Entry) string {
+	t.Helper()
+	if e.Effect == "" {
+		t.Errorf("%s: write in internal/config/effects.txt what it does", e.Key)
+	}
+	key := "`" + e.Key + "`"
+	if config.ScopeOf(e.Key) == "" {
+		t.Errorf("%s: declare in internal/config/scopes.txt whether it belongs to the machine or to the data", e.Key)
+	} else if config.OfData(e.Key) {
+		key += "†"
+	}
+	return fmt.Sprintf("| %s | %s | %s | %s |", key, e.Default, terseValues.Replace(e.Values), e.Effect)
+}
+
+// commonTables returns the tables of the common settings, and the broker's other settings.
+func commonTables(t *testing.T, entries []config.Entry) (tables string, others []config.Entry) {
+	t.Helper()
+	change := map[config.Change]string{config.Immediately: "now", config.AfterRestart: "restart", config.AtStartOnly: "start"}
+	for _, common := range commonSettings {
+		tables += "### " + common.subject + "\n\n| Key | Default | Values | Effect | Change |\n|---|---|---|---|---|\n"
+		for key := range strings.FieldsSeq(common.keys) {
+			i := slices.IndexFunc(entries, func(e config.Entry) bool { return e.Key == key })
+			if i < 0 {
+				t.Fatalf("commonSettings has %s twice, or the broker has no such setting", key)
+			}
+			tables += settingRow(t, entries[i]) + " " + change[entries[i].Change] + " |\n"
+			entries = slices.Delete(entries, i, i+1)
+		}
+		tables += "\n"
+	}
+	return strings.TrimSuffix(tables, "\n"), entries
+}
+
 // To update the page after a change: make docs
 func TestSettingsPage(t *testing.T) {
 	t.Parallel()
 	cfg := node.Defaults(true, true)
-	terse := strings.NewReplacer("a whole number of ", "", "a whole number, ", "", "a whole number from ", "", "true or false", "boolean")
+	common, ofBroker := commonTables(t, config.Reference(cfg.Broker))
+	// This key has one value, which only servers read.
+	ofBroker = slices.DeleteFunc(ofBroker, func(e config.Entry) bool { return e.Key == config.DefaultsKey })
 	var page strings.Builder
 	for _, role := range []struct {
-		name   string
-		config any
+		name    string
+		entries []config.Entry
 	}{
-		{"Broker", cfg.Broker},
-		{"Name server", cfg.NameServer},
-		{node.RoleProxy, node.DefaultProxySettings()},
-		{"Planned stops", node.DefaultDrainSettings()},
+		{"Broker", ofBroker},
+		{"Name server", config.Reference(cfg.NameServer)},
+		{node.RoleProxy, config.Reference(node.DefaultProxySettings())},
+		{"Planned stops", config.Reference(node.DefaultDrainSettings())},
 	} {
-		entries := config.Reference(role.config)
-		slices.SortFunc(entries, func(a, b config.Entry) int { return cmp.Compare(strings.ToLower(a.Key), strings.ToLower(b.Key)) })
+		slices.SortFunc(role.entries, func(a, b config.Entry) int { return cmp.Compare(strings.ToLower(a.Key), strings.ToLower(b.Key)) })
 		rows := map[config.Change]string{}
-		for _, e := range entries {
-			if e.Effect == "" {
-				t.Errorf("%s: write in internal/config/effects.txt what it does", e.Key)
-			}
-			key := "`" + e.Key + "`"
-			if config.ScopeOf(e.Key) == "" {
-				t.Errorf("%s: declare in internal/config/scopes.txt whether it belongs to the machine or to the data", e.Key)
-			} else if config.OfData(e.Key) {
-				key += "†"
-			}
-			rows[e.Change] += fmt.Sprintf("| %s | %s | %s | %s |\n", key, e.Default, terse.Replace(e.Values), e.Effect)
+		for _, e := range role.entries {
+			rows[e.Change] += settingRow(t, e) + "\n"
 		}
 		fmt.Fprintf(&page, "## %s\n\n", role.name)
 		for _, table := range settingsTables {
@@ -68,7 +111,7 @@ func TestSettingsPage(t *testing.T) {
 			t.Errorf("settingsTables has no table for %q", change)
 		}
 	}
-	checkPage(t, "../../../docs/reference/configuration.md", strings.TrimSuffix(page.String(), "\n"))
+	checkPage(t, "../../../docs/reference/configuration.md", common, strings.TrimSuffix(page.String(), "\n"))
 }
 
 func TestManualHasRocketMQsValuesAsOneBlock(t *testing.T) {
