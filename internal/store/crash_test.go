@@ -27,6 +27,10 @@ type world struct {
 	sent  map[string]bool
 	rng   *rand.Rand
 	next  int
+	// compress is nil unless the store changes the form of its log files. It then has the random numbers for that.
+	compress *rand.Rand
+	// compressed is the sum of the compressed files that the checks have met.
+	compressed int
 }
 
 // place_ is where a message was acknowledged to be.
@@ -37,7 +41,11 @@ type place_ struct {
 }
 
 func newWorld(seed uint64) *world {
-	return &world{acked: map[string]place_{}, sent: map[string]bool{}, rng: rand.New(rand.NewPCG(seed, 1))}
+	w := &world{acked: map[string]place_{}, sent: map[string]bool{}, rng: rand.New(rand.NewPCG(seed, 1))}
+	if compressesIn(seed) {
+		w.compress = rand.New(rand.NewPCG(seed, 3))
+	}
+	return w
 }
 
 // ack is the result that a waiter received.
@@ -104,6 +112,9 @@ func (w *world) live(s *Store, rounds int) {
 		if w.rng.IntN(10) == 0 {
 			s.checkpoints.checkpoint(false)
 		}
+		if w.compress != nil && w.compress.IntN(4) == 0 {
+			_ = convertFiles(s, w.compress) // The power may be gone.
+		}
 	}
 }
 
@@ -111,6 +122,7 @@ func (w *world) live(s *Store, rounds int) {
 // there; otherwise some of the last ones may be missing, as long as nothing is out of order.
 func (w *world) check(t *testing.T, s *Store, all bool) {
 	t.Helper()
+	w.compressed += compressedFiles(s)
 	found := map[string]place_{}
 	for queue := range int32(3) {
 		low, end := s.QueueRange(crashTopic, queue)
@@ -225,7 +237,7 @@ func seeds(t *testing.T, n int) []uint64 {
 func TestPowerCuts(t *testing.T) {
 	t.Parallel()
 	flushTypes(t, func(t *testing.T, flush FlushDiskType) {
-		crashes, acked := 0, 0
+		crashes, acked, compressed := 0, 0, 0
 		defer func() { t.Logf("%d power failures and kills, %d messages acknowledged and found", crashes, acked) }()
 		for _, seed := range seeds(t, 60) {
 			func() {
@@ -237,11 +249,13 @@ func TestPowerCuts(t *testing.T) {
 				w := powerCuts(t, flush, seed)
 				crashes += lives
 				acked += len(w.acked)
+				compressed += w.compressed
 			}()
 			if t.Failed() {
 				return
 			}
 		}
+		wantCompressed(t, seeds(t, 60), compressed)
 	})
 }
 

@@ -14,7 +14,6 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
-	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // vandal damages files of a store that nobody has open. What it did is in did.
@@ -220,23 +219,12 @@ func TestDamagedEndOfTheLog(t *testing.T) {
 			t.Fatalf("after %q: %v", v.did, err)
 		}
 		defer s.Close()
-		sizes := map[int64]int64{}
-		found := map[string]place_{}
-		for queue := range int32(3) {
-			_, end := s.QueueRange(crashTopic, queue)
-			for offset := int64(0); offset < end; {
-				b, res := s.Read(nil, &ReadRequest{Topic: crashTopic, QueueID: queue, Offset: offset, MaxCount: 32})
-				records, err := message.DecodeAll(b)
-				if err != nil || res.Next <= offset || res.Err != nil {
-					t.Fatalf("after %q: queue %d at %d: %+v, %v", v.did, queue, offset, res, err)
-				}
-				for _, r := range records {
-					found[string(r.Body)] = place_{queue, r.QueueOffset, r.PhysicalOffset}
-					sizes[r.PhysicalOffset] = int64(r.Size)
-				}
-				offset = res.Next
+		defer func() {
+			if t.Failed() {
+				t.Logf("after %s", strings.Join(v.did, "; "))
 			}
-		}
+		}()
+		found := consumeAll(t, s)
 		for body, place := range found {
 			if want, ok := w.acked[body]; !w.sent[body] || ok && want != place {
 				t.Errorf("%.10q is at %+v, was acknowledged at %+v", body, place, want)
@@ -252,9 +240,6 @@ func TestDamagedEndOfTheLog(t *testing.T) {
 			if a := put(t, s, msg(crashTopic, queue, "next"))[0]; a.QueueOffset != end {
 				t.Errorf("queue %d ended at %d, the next message came to %d", queue, end, a.QueueOffset)
 			}
-		}
-		if t.Failed() {
-			t.Errorf("after %s", strings.Join(v.did, "; "))
 		}
 	})
 }

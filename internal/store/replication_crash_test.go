@@ -20,16 +20,19 @@ import (
 func TestPowerCutsOfFollowers(t *testing.T) {
 	t.Parallel()
 	flushTypes(t, func(t *testing.T, flush FlushDiskType) {
+		compressed := 0
 		for _, seed := range seeds(t, 40) {
-			followerCuts(t, flush, seed)
+			compressed += followerCuts(t, flush, seed)
 			if t.Failed() {
 				t.Fatalf("seed %d", seed)
 			}
 		}
+		wantCompressed(t, seeds(t, 40), compressed)
 	})
 }
 
-func followerCuts(t *testing.T, flush FlushDiskType, seed uint64) {
+// followerCuts returns the sum of the compressed files that the follower had at its starts.
+func followerCuts(t *testing.T, flush FlushDiskType, seed uint64) (compressed int) {
 	rng := rand.New(rand.NewPCG(seed, 2))
 	cfg := crashConfig(flush)
 	cfg.QueueIndex = queueIndexes[seed%2]
@@ -62,13 +65,18 @@ func followerCuts(t *testing.T, flush FlushDiskType, seed uint64) {
 				}
 			}
 		}
+		if compressesIn(seed) && life%2 == 1 {
+			if err := errors.Join(master.checkpoints.checkpoint(false), convertFiles(master, rng)); err != nil {
+				t.Fatal(err)
+			}
+		}
 		if rng.IntN(6) > 0 {
 			disk.CutPowerAt(disk.Ops() + 1 + rng.IntN(300))
 		}
 		reported := int64(0)
 		follower, err := tryOpen(t, cfg, on(disk), replicated)
 		if err == nil {
-			reported, err = follow(rng, master, follower)
+			reported, err = follow(rng, master, follower, compressesIn(seed))
 			err = errors.Join(err, follower.Close())
 		}
 		if err != nil && !errors.Is(err, faultfs.ErrPowerCut) {
@@ -83,6 +91,7 @@ func followerCuts(t *testing.T, flush FlushDiskType, seed uint64) {
 		if follower, err = tryOpen(t, cfg, on(disk), replicated); err != nil {
 			t.Fatalf("life %d: open: %v", life, err)
 		}
+		compressed += compressedFiles(follower)
 		if end := follower.LogEnd(); all && end < reported {
 			t.Errorf("life %d: the log ends at %d, %d were reported", life, end, reported)
 		}
@@ -98,13 +107,14 @@ func followerCuts(t *testing.T, flush FlushDiskType, seed uint64) {
 			t.Fatalf("life %d: close: %v", life, err)
 		}
 		if t.Failed() {
-			return
+			break
 		}
 	}
+	return compressed
 }
 
 // follow copies the master's log in random pieces, and returns up to where the follower has reported it.
-func follow(rng *rand.Rand, master, follower *Store) (reported int64, err error) {
+func follow(rng *rand.Rand, master, follower *Store, compress bool) (reported int64, err error) {
 	follower.SetRelease(Release{Wait: rng.IntN(2) == 0})
 	var rest []byte
 	for {
@@ -130,6 +140,11 @@ func follow(rng *rand.Rand, master, follower *Store) (reported int64, err error)
 		follower.Confirm(reported - int64(rng.IntN(2000)))
 		if rng.IntN(20) == 0 {
 			follower.checkpoints.checkpoint(false)
+		}
+		if compress && rng.IntN(4) == 0 {
+			if err := convertFiles(follower, rng); err != nil {
+				return reported, err
+			}
 		}
 	}
 }
