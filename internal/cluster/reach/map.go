@@ -88,9 +88,13 @@ func (m *Map) failingLinks(now time.Time) (links []Link) {
 			}
 			links = append(links, Link{from, to})
 			// The list of a server is missing if this server cannot ask for it, or if that one has none. A request
-			// needs both directions, so the way back probably fails, too.
-			if _, known := lists[to]; !known {
-				links = append(links, Link{to, from})
+			// needs both directions, so the way back probably fails, too. But if most links of that server are late,
+			// the fault is there, and the healthy server at this end must not lose its masters for it.
+			back := Link{to, from}
+			_, known := lists[to]
+			_, hasFailed := m.failing[back]
+			if !known && (hasFailed || !m.unsteady(now, to)) {
+				links = append(links, back)
 			}
 		}
 	}

@@ -151,6 +151,18 @@ func TestOverloadOfAllServersBreaksNoLink(t *testing.T) {
 	}
 }
 
+// The others count the stalls of a server that loses packets differently, so only some of them name it.
+func TestLossyServerDoesNotMakeAHealthyOneUnreached(t *testing.T) {
+	t.Parallel()
+	c := newCluster("abc")
+	c.flap(between("c", "ab"), time.Second, 2*time.Second, 2)
+	c.maps["b"] = New("b") // It has restarted, and has counted no stalls.
+	c.flap(between("c", "ab"), time.Second, 2*time.Second, 2)
+	if !c.seen[Link{"a", "c"}] || c.seen[Link{"c", "a"}] {
+		t.Errorf("broken: %v", c.seen)
+	}
+}
+
 func TestFlappingLinkIsBrokenWithoutABreak(t *testing.T) {
 	t.Parallel()
 	c := newCluster("abc")

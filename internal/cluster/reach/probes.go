@@ -95,10 +95,19 @@ func (m *Map) steady(now time.Time, within time.Duration) bool {
 	return 2*late <= answering
 }
 
-// Report returns what this server tells the others about its links. It sets the fields Probes and Unreached.
+// unsteady reports whether a server is known to find most of its own links late.
+func (m *Map) unsteady(now time.Time, server string) bool {
+	if server == m.self {
+		return !m.steady(now, steadyFor)
+	}
+	p := m.peers[server]
+	return p.answers(now) && p.report.Unsteady
+}
+
+// Report returns what this server tells the others about its links. It sets the fields Probes, Unsteady and Unreached.
 func (m *Map) Report(now time.Time) protocol.LinkReport {
 	unreached, known := m.ownUnreached(now)
-	return protocol.LinkReport{Probes: known, Unreached: strings.Join(unreached, ";")}
+	return protocol.LinkReport{Probes: known, Unsteady: !m.steady(now, steadyFor), Unreached: strings.Join(unreached, ";")}
 }
 
 // ownUnreached returns the servers that this server does not reach. known is false if it cannot tell at present.

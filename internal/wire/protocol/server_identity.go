@@ -23,6 +23,8 @@ type ServerIdentity struct {
 type LinkReport struct {
 	// Probes is true if the server asks all others regularly. Otherwise Unreached says nothing.
 	Probes bool `header:"probes,omitempty"`
+	// Unsteady is true if the server does not judge its links, because most of them are late.
+	Unsteady bool `header:"unsteady,omitempty"`
 	// Unreached lists the servers that have not answered it recently, including those that are down.
 	Unreached string `header:"unreached,omitempty"`
 	// ServesAll is true if the server accepts clients, and reaches all working masters.
