@@ -119,7 +119,8 @@ func (c *creation) run(ctx context.Context) (err error) {
 	if c.masters, err = openMasters(ctx, c.call); err != nil {
 		return err
 	}
-	chosen := chooseMasters(ctx, c.call.Cluster.Admin, c.topic, nil, c.partitions, c.masters)
+	a := c.call.Cluster.Admin
+	chosen := chooseMasters(ctx, a, c.topic, nil, c.partitions, a.UsualTopicGroups(), c.masters)
 	numbers, err := grow(c.topic, nil, c.partitions, chosen)
 	if err != nil {
 		return err

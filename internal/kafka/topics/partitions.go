@@ -59,7 +59,8 @@ func planPartitions(ctx context.Context, call *backend.Call, topic string, parti
 	if home == nil {
 		return nil, fmt.Errorf("topic %s gets new partitions only while %s has it and accepts messages", topic, numbers[0].Broker)
 	}
-	grown, err := grow(topic, numbers, partitions, chooseMasters(ctx, a, topic, numbers, partitions, masters))
+	chosen := chooseMasters(ctx, a, topic, numbers, partitions, a.UsualTopicGroups(), masters)
+	grown, err := grow(topic, numbers, partitions, chosen)
 	if err != nil {
 		return nil, err
 	}

@@ -66,22 +66,23 @@ func openMasters(ctx context.Context, call *backend.Call) ([]master, error) {
 }
 
 // chooseMasters returns those of the open masters that should share the partitions of a topic. They include the groups
-// in numbers, which is nil for a new topic.
+// in numbers, which is nil for a new topic. count is the usual number of a topic's groups.
 func chooseMasters(
-	ctx context.Context, a *admin.Conn, topic string, numbers protocol.QueueNumbers, partitions int, open []master,
+	ctx context.Context, a *admin.Conn, topic string, numbers protocol.QueueNumbers, partitions, count int, open []master,
 ) []master {
-	count := a.UsualTopicGroups()
-	if len(open) <= count {
-		return open
-	}
 	var brokers []admin.Broker
 	var names, chosen []string
 	for _, m := range open {
 		brokers = append(brokers, m.Broker)
 		names = append(names, m.Name)
-		if numbers.CountAt(m.Name) > 0 {
-			chosen = append(chosen, m.Name)
+	}
+	for _, q := range numbers {
+		if q.ID == 0 { // A group counts even while it is down, or an outage would widen the topic.
+			chosen = append(chosen, q.Broker)
 		}
+	}
+	if all := slices.Compact(slices.Sorted(slices.Values(slices.Concat(names, chosen)))); len(all) <= count {
+		return open
 	}
 	if len(numbers) == 0 {
 		// The home decides between two servers that create the topic at once, so only the name may choose it. It is

@@ -115,6 +115,16 @@ func TestRefusedSettings(t *testing.T) {
 	}
 }
 
+func TestOutageDoesNotWidenATopicThatGrows(t *testing.T) {
+	t.Parallel()
+	numbers := protocol.QueueNumbers(nil).With("a", 2).With("b", 2).With("c", 2)
+	open := []master{{Broker: admin.Broker{Name: "a"}}, {Broker: admin.Broker{Name: "c"}}, {Broker: admin.Broker{Name: "d"}}}
+	chosen := chooseMasters(t.Context(), nil, "T", numbers, 9, 3, open)
+	if len(chosen) != 2 || chosen[0].Name != "a" || chosen[1].Name != "c" {
+		t.Errorf("the new partitions go to %v", chosen)
+	}
+}
+
 func TestPartitionsSpreadEvenly(t *testing.T) {
 	t.Parallel()
 	masters := []master{{Broker: admin.Broker{Name: "a"}}, {Broker: admin.Broker{Name: "b"}}, {Broker: admin.Broker{Name: "c"}}}
