@@ -51,7 +51,10 @@ func (r *ReplyRelay) push(
 	ctx context.Context, client string, h *protocol.PushReplyRequest, body []byte,
 ) (*remoting.Command, error) {
 	masters, _ := r.Locator.Masters(ctx) // Without them, the client is not found.
-	resp, err := r.pushAt(ctx, masters[r.lastGroup(client)], h, body)
+	// The master that has taken the last reply may hang, so it gets only a part of the time.
+	first, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	resp, err := r.pushAt(first, masters[r.lastGroup(client)], h, body)
 	if err == nil {
 		return resp, nil
 	}
