@@ -6,10 +6,12 @@ package nameserver
 // This file chooses the broker groups of a topic that its first messages create.
 //
 // A producer that finds no route for its topic asks for the route of the template TBW102, and sends to the brokers in
-// it. Each of them then creates the topic. That request does not name the topic, so the name server remembers which
-// route each connection has just missed, and leaves only the groups for that topic in the template's route.
+// it. Each of them then creates the topic. The name server leaves only the groups for that topic in the template's
+// route. RocketMQ's clients do not name the topic in that request, so it remembers which route each connection has just
+// missed.
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 	"time"
@@ -47,9 +49,14 @@ type missedRoute struct {
 	at    time.Time
 }
 
+// hasFewGroups reports whether a name is that of a topic that gets only some broker groups.
+func hasFewGroups(topic string) bool {
+	return protocol.CheckTopic(topic) == nil && !topicplace.BelongsEverywhere(topic)
+}
+
 // noteMissing records that a connection has asked for a topic without a route.
 func (t *templateRoutes) noteMissing(conn uint64, topic string) {
-	if protocol.CheckTopic(topic) != nil || topicplace.BelongsEverywhere(topic) {
+	if !hasFewGroups(topic) {
 		return
 	}
 	t.mu.Lock()
@@ -71,9 +78,10 @@ func (t *templateRoutes) lastMissing(conn uint64) string {
 }
 
 // narrow returns the encoded route of the template for a connection. body is the route with all broker groups.
-func (t *templateRoutes) narrow(conn uint64, body []byte, d javajson.Dialect) []byte {
-	topic := t.lastMissing(conn)
-	if topic == "" || !limitsTopicGroups(t.metadata) {
+// named is the new topic, if the request names it.
+func (t *templateRoutes) narrow(conn uint64, named string, body []byte, d javajson.Dialect) []byte {
+	topic := cmp.Or(named, t.lastMissing(conn))
+	if !hasFewGroups(topic) || !limitsTopicGroups(t.metadata) {
 		return body
 	}
 	var r protocol.TopicRouteData

@@ -74,7 +74,7 @@ func (h *topicHandler) route(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, router.ErrWouldBlock
 	}
 	if q.Topic == protocol.TopicDefault {
-		body = h.templates.narrow(x.Conn.ID(), body, dialectOf(x, &q))
+		body = h.templates.narrow(x.Conn.ID(), q.NewTopic, body, dialectOf(x, &q))
 	}
 	h.metrics.routes.WithLabelValues("found").Inc()
 	resp.Body = body

@@ -136,7 +136,7 @@ var requests = map[int32]*entry{
 	protocol.GetEarliestMsgStoreTime:    inHeader,
 
 	// These are the requests to a name server.
-	protocol.GetRouteInfoByTopic:           {fields: map[string]fieldKind{"topic": topicOrTemplate}},
+	protocol.GetRouteInfoByTopic:           {fields: map[string]fieldKind{"topic": topicOrTemplate, "newTopic": topicName}},
 	protocol.RegisterTopicInNameServer:     inHeader,
 	protocol.DeleteTopicInNameServer:       inHeader,
 	protocol.GetAllTopicListFromNameServer: listsTopics,

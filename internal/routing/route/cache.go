@@ -130,7 +130,7 @@ func (c *Cache) fetchOrTemplate(ctx context.Context, topic, template string, que
 	if protocol.CodeOf(err) != protocol.TopicNotExist || template == "" {
 		return r, err
 	}
-	data, templateErr := Fetch(ctx, c.servers, template)
+	data, templateErr := fetchRoute(ctx, c.servers, protocol.RouteRequest{Topic: template, NewTopic: topic})
 	if protocol.CodeOf(templateErr) == protocol.TopicNotExist {
 		// Neither the topic nor the template for auto-created topics (normally TBW102) exists. Return the error about
 		// the topic, because the caller has asked for that name.
@@ -330,10 +330,13 @@ func (c *Cache) setLocked(topic string, r *Route) {
 // Fetch requests the route of a topic from the name servers, and returns it in the form in which it was received.
 // It does not use a cache.
 func Fetch(ctx context.Context, servers *NameServers, topic string) (*protocol.TopicRouteData, error) {
-	resp, err := servers.Call(ctx, &remoting.Command{
-		Code:   protocol.GetRouteInfoByTopic,
-		Header: header.Of(&protocol.RouteRequest{Topic: topic, AcceptStandardJSONOnly: true}),
-	})
+	return fetchRoute(ctx, servers, protocol.RouteRequest{Topic: topic})
+}
+
+func fetchRoute(ctx context.Context, servers *NameServers, req protocol.RouteRequest) (*protocol.TopicRouteData, error) {
+	topic := req.Topic
+	req.AcceptStandardJSONOnly = true
+	resp, err := servers.Call(ctx, &remoting.Command{Code: protocol.GetRouteInfoByTopic, Header: header.Of(&req)})
 	if err != nil {
 		return nil, fmt.Errorf("request route of topic %s: %w", topic, err)
 	}

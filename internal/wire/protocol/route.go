@@ -11,6 +11,8 @@ type RouteRequest struct {
 	Topic string `header:"topic"`
 	// AcceptStandardJSONOnly requests legal JSON, regardless of the sender's version.
 	AcceptStandardJSONOnly bool `header:"acceptStandardJsonOnly,omitempty"`
+	// NewTopic is the topic that the sender wants to create, if Topic is the template. RocketMQ has no such field.
+	NewTopic string `header:"newTopic,omitempty"`
 	// ZoneMode and ZoneName ask for a route whose sends stay in the zone of the client.
 	ZoneMode bool   `header:"__ZONE_MODE,omitempty"`
 	ZoneName string `header:"__ZONE_NAME,omitempty"`

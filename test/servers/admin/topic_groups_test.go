@@ -16,6 +16,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -227,6 +228,28 @@ func (s *rackedSite) checkPrograms() {
 	}
 	time.Sleep(time.Second)
 	s.wantGroups("used", 3)
+
+	// Topics that a producer begins to use at the same time get groups of their own.
+	topics := []string{"one", "two", "three", "four", "five", "six"}
+	errs := make([]error, len(topics))
+	var sending sync.WaitGroup
+	for i, topic := range topics {
+		sending.Go(func() {
+			for n := 0; n < 24 && errs[i] == nil; n++ {
+				_, errs[i] = p.Send(ctx, &client.Message{Topic: topic, Body: []byte("x")})
+			}
+		})
+	}
+	sending.Wait()
+	s.must(errors.Join(errs...))
+	time.Sleep(time.Second)
+	used := map[string]int32{}
+	for _, topic := range topics {
+		maps.Copy(used, s.wantGroups(topic, 3))
+	}
+	if len(used) <= 3 {
+		s.t.Errorf("all topics are on %v", used)
+	}
 
 	s.run("topic create single halfway --groups 1 --queues 4", "")
 	s.run("produce single x", "")
