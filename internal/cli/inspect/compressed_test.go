@@ -52,7 +52,7 @@ func TestVerifyAndRebuildWithCompressedFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, flipped := range []byte{0x01, 0xf0} { // One bit loses nothing, but five do.
-		stored[len(stored)/2] ^= flipped
+		stored[len(stored)/4] ^= flipped // This is inside the first of two frames.
 		if err := os.WriteFile(first, stored, 0o600); err != nil {
 			t.Fatal(err)
 		}
