@@ -460,6 +460,7 @@ func (b *Broker) connectionConfig(d *Deps) remoting.Config {
 	c := remoting.DefaultConfig()
 	c.Logger = b.log
 	c.Memory = d.Memory
+	c.Compression = d.Compression
 	c.TLS = d.Key.ServerConfig()
 	c.AcceptPlain = d.Key.AcceptPlain
 	c.AfterBatch = b.store.Commit

@@ -70,6 +70,8 @@ type Deps struct {
 	// Memory limits the memory for requests and responses. The broker shares this limit with the other roles of the
 	// process, such as the name server. If Memory is nil, each port gets its own limit.
 	Memory *budget.Budget
+	// Compression compresses the large responses between this broker and other servers. If it is nil, none is.
+	Compression *remoting.Compression
 	// Heartbeats sends the heartbeats of all brokers of the process together. If it is nil, the broker sends its own.
 	Heartbeats *heartbeat.Sender
 	// Registrations has the connections through which all brokers of the process register with the name servers. If it is

@@ -57,6 +57,7 @@ func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 	rc := b.clientConfig()
 	b.newClient = func(h remoting.Handler) *remoting.Client { return remoting.NewClient(h, d.Key.Dial, rc) }
 	own := rc
+	own.Compression = d.Compression
 	if rc.Sign != nil {
 		own.Sign = b.sign
 	}

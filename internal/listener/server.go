@@ -54,7 +54,7 @@ type Deps struct {
 	Logger  *slog.Logger
 	Metrics prometheus.Registerer
 	Gate    router.Gate
-	// Wire is the configuration of the ports: TLS, memory, PROXY headers and gRPC.
+	// Wire is the configuration of the ports: TLS, memory, PROXY headers and gRPC. Its compression also applies to relays.
 	Wire remoting.Config
 	// View returns the current view. If the process has a name server, View must not wait for the network.
 	View func(context.Context) (View, error)
@@ -117,7 +117,10 @@ func (s *Server) Start(nameServer NameServer) error {
 	}
 	s.nameServer, s.nameCodes = nameServer, nameServerCodes(nameServer)
 	s.own = router.New(router.Config{Logger: s.d.Logger, Role: "listener", Gate: s.d.Gate}, s.Routes())
-	s.relays = remoting.NewClient(nil, nil, remoting.Config{Serializer: remoting.JSON}) // the binary header loses fields with empty values
+	s.relays = remoting.NewClient(nil, nil, remoting.Config{
+		Serializer:  remoting.JSON, // the binary header loses fields with empty values
+		Compression: s.d.Wire.Compression,
+	})
 	s.relaying, s.stopRelaying = context.WithCancel(context.Background())
 	for _, l := range s.listeners {
 		for _, socket := range l.sockets {

@@ -57,7 +57,9 @@ func (n *node) startBackups(context.Context) error {
 	a, err := admin.New(admin.Config{
 		NameServers: n.cfg.Broker.Names.Addrs, Credentials: n.users.Guard().Credentials(), Server: true,
 		Timeout: time.Minute, // a snapshot waits for the replicas, and the responses are large
-		Dial:    func(ctx context.Context, addr string) (net.Conn, error) { return n.key.Dial(ctx, n.local.reach(addr)) },
+		Dial: n.backupCompression().Dialer(func(ctx context.Context, addr string) (net.Conn, error) {
+			return n.key.Dial(ctx, n.local.reach(addr))
+		}),
 	})
 	if err != nil {
 		return fmt.Errorf("backupURL needs the name servers of the cluster: %w", err)

@@ -167,6 +167,7 @@ func (n *node) startBroker(ctx context.Context, name string, cfg *broker.Config,
 		Disks:   &n.disks,
 		Version: n.cfg.Version,
 
+		Compression:   n.compression,
 		Heartbeats:    n.shared.heartbeats,
 		Registrations: n.registrationClient(),
 		Metadata:      n.metadata,

@@ -45,7 +45,7 @@ func (n *node) startConsole(context.Context) error {
 	cfg := console.Config{Dir: n.cfg.Console.Dir, NameServers: n.cfg.Console.NameServers, Logger: n.log, Audit: n.audit, Quotas: n.quotas, Now: n.now}
 	cfg.Users, cfg.UsersFixed, cfg.Notices = n.users, n.mirror.UsersFixed, n.cfg.AccessNotices()
 	cfg.AccessBegins = n.cfg.Access != nil && n.cfg.Access.Begins
-	cfg.Dial = n.dialAsTool
+	cfg.Dial = n.compression.Dialer(n.dialAsTool)
 	cfg.Memory = n.cfg.Memory
 	cfg.SSO = n.cfg.Console.SSO
 	cfg.Metadata = n.metadata

@@ -56,9 +56,9 @@ func (n *node) startKafka(context.Context) error {
 		Balancers:   n.cfg.balancers(),
 		NameServers: n.kafkaNameServers,
 		Broker:      n.local.kafkaSettings,
-		Dial: func(ctx context.Context, addr string) (net.Conn, error) {
+		Dial: n.compression.Dialer(func(ctx context.Context, addr string) (net.Conn, error) {
 			return n.dialAsServer(ctx, n.local.reach(addr))
-		},
+		}),
 		Guard:   n.users.Guard(),
 		Quotas:  n.quotas,
 		TLS:     n.tls,

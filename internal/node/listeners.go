@@ -92,6 +92,7 @@ func (n *node) newListeners(context.Context) (err error) {
 	}
 	wire := remoting.DefaultConfig()
 	wire.FullHold = listenerHold
+	wire.Compression = n.compression
 	wire.TLS, wire.AcceptPlain, wire.Memory = n.key.ServerConfig(), n.key.AcceptPlain, n.cfg.Memory
 	if n.proxy != nil {
 		wire.HTTP2 = n.proxy.Adopt

@@ -39,6 +39,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/proxy"
 	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -72,6 +73,7 @@ type node struct {
 	quotas      *quota.Limiter
 	disks       diskshare.Ledger // has the backlogs of the brokers
 	shared      sharedConnections
+	compression *remoting.Compression // applies to the responses between this server and others
 	metadata    *metadata.Store
 	users       *auth.Directory
 	brokerUsers *auth.BrokerUsers      // nil unless the process is a name server that learns them
@@ -184,6 +186,7 @@ func newNode(cfg Config) *node {
 	n.log = n.history.Logger
 	n.cfg.Logger = n.log
 	n.registry.MustRegister(usage.Metrics(cfg.Memory))
+	n.setUpCompression()
 	n.gatherer = n.registry
 	if b := cfg.Broker; b != nil {
 		n.gatherer = metrics.WithLabels(n.registry, b.Metrics.Labels, n.log)

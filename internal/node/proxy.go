@@ -101,6 +101,7 @@ func (n *node) newProxy() (err error) {
 	} else if cfg.NameServers, err = route.ParseAddresses(c.NameServers...); err != nil {
 		return err
 	}
+	deps.Dial = n.compression.Dialer(deps.Dial)
 	if n.proxy, err = proxy.New(cfg, deps); err != nil {
 		return fmt.Errorf("start the %s: %w", RoleProxy, err)
 	}

@@ -40,6 +40,7 @@ func newBackupCreate() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			f.Compress = true
 			a, closeAll, err := f.Open()
 			if err != nil {
 				return err

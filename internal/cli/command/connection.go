@@ -18,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/environ"
 	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
 )
@@ -35,6 +36,7 @@ type Connection struct {
 	TLS         *tls.Config      // nil: plain
 	ErrOut      func() io.Writer // for notifications; nil: none
 	Patience    time.Duration    // see admin.Config
+	Compress    bool             // Admin asks the servers to compress large responses
 
 	currentTLS   func() *tls.Config // returns TLS with the present content of the CA file
 	plainSecrets bool               // the user has turned TLS off, also for secret keys
@@ -113,6 +115,9 @@ func (c *Connection) connect(keyFile string, attempt *Attempt, cfg admin.Config)
 	cfg.PlainSecrets = c.plainSecrets
 	if c.TLS != nil && !key.Shared() {
 		cfg.Dial = c.dialTLS()
+	}
+	if c.Compress {
+		cfg.Dial = remoting.AlwaysCompress().Dialer(cfg.Dial)
 	}
 	cfg.Dial = attempt.beginOnDial(cfg.Dial)
 	return admin.New(cfg)

@@ -44,6 +44,9 @@ type call struct {
 	// callerReads is true if the goroutine that sent the request reads the response from the socket itself. Normally
 	// the connection's reader goroutine does that.
 	callerReads bool
+	// unpacks is true if the callback takes a copy of a compressed response. The goroutine that waits for the response
+	// then unpacks it, so that other responses are not delayed.
+	unpacks bool
 }
 
 // Call sends a request and blocks until the response arrives or ctx ends. The error wraps ErrClosed, ctx.Err(),
@@ -74,11 +77,12 @@ func (c *Conn) CallUntil(ctx context.Context, deadline time.Time, req *Command) 
 		done:        func(resp *Command, err error) { got <- outcome{resp, err} },
 		deadline:    deadline,
 		callerReads: c.takeTurn(),
+		unpacks:     true,
 	}
 	if buffer := req.ResponseBuffer; buffer != nil {
 		k.borrowed = true
 		k.done = func(resp *Command, err error) {
-			if err == nil {
+			if err == nil && !c.isCompressed(resp) {
 				resp = resp.cloneInto(buffer)
 			}
 			got <- outcome{resp, err}
@@ -97,7 +101,14 @@ func (c *Conn) CallUntil(ctx context.Context, deadline time.Time, req *Command) 
 	}
 	select {
 	case o := <-got:
-		return o.resp, o.err
+		if o.err != nil || !c.isCompressed(o.resp) {
+			return o.resp, o.err
+		}
+		resp, err := c.unpack(o.resp)
+		if err == nil && req.ResponseBuffer != nil {
+			resp = resp.cloneInto(req.ResponseBuffer)
+		}
+		return resp, err
 	case <-ctx.Done():
 		c.take(id)
 		return nil, fmt.Errorf("%s: %w", c.RemoteAddr(), ctx.Err())
@@ -167,7 +178,7 @@ func (c *Conn) signed(req *Command) *Command {
 func (c *Conn) requestMeta(id, flag int32) meta {
 	return meta{
 		opaque:     id,
-		flag:       flag &^ FlagResponse,
+		flag:       flag&^(FlagResponse|compressionFlags) | c.compression.takeFlags(),
 		version:    c.cfg.Version,
 		language:   c.cfg.Language,
 		serializer: c.requestSerializer(),
@@ -281,9 +292,21 @@ func (c *Conn) answer(resp *Command) {
 		c.Retire()
 		return
 	}
+	if resp.Flag&flagSide != 0 && !c.accepted && c.cfg.compresses() {
+		c.noteSide(resp)
+		return
+	}
 	k, ok := c.take(resp.Opaque)
+	compressed := c.isCompressed(resp)
+	if !compressed {
+		resp.Flag &^= flagCompressed // A later agreement must not change the meaning of this response.
+	}
 	switch {
 	case !ok:
+	case compressed && k.unpacks:
+		k.done(resp.Clone(), nil)
+	case compressed:
+		c.answerUnpacked(k, resp)
 	case k.borrowed:
 		k.done(resp, nil)
 	default:

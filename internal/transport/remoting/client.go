@@ -184,12 +184,12 @@ func (l *link) lost() bool {
 func (c *Client) connect(addr string, l *link) {
 	ctx, cancel := context.WithTimeout(c.ctx, c.cfg.DialTimeout)
 	defer cancel()
-	nc, err := c.dial(ctx, addr)
+	nc, cfg, err := c.dialWithConfig(ctx, addr)
 	if err != nil {
 		l.err = &ConnectError{addr, err}
 		c.forget(addr, l)
 	} else {
-		l.conn = startConn(nc, c.handler, c.cfg, c.watchdog, false, func() { c.forget(addr, l) })
+		l.conn = startConn(nc, c.handler, cfg, c.watchdog, false, func() { c.forget(addr, l) })
 		c.mu.Lock()
 		closed := c.closed
 		c.mu.Unlock()

@@ -69,6 +69,8 @@ type Config struct {
 	// The connection has the type *admission.Conn. Its method RemoteAddr returns the client's address. If a load
 	// balancer has sent a PROXY header, the address comes from that header.
 	HTTP2 func(net.Conn)
+	// Compression, if set, lets a client ask for compressed responses, and a server send them.
+	Compression *Compression
 	// DialTimeout limits how long a client waits for a new connection.
 	DialTimeout time.Duration
 

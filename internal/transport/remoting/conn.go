@@ -65,8 +65,9 @@ type Conn struct {
 	x    Exchange
 	out  outgoing
 
-	calls  callTable
-	memory connMemory
+	calls       callTable
+	memory      connMemory
+	compression connCompression
 
 	peer       atomic.Uint64 // the peer's language, version and serializer, combined by packPeer
 	speaksJSON atomic.Bool   // the peer has sent at least one JSON header
@@ -155,6 +156,7 @@ func newConn(
 	c.setRemote(c.sender.Addr, nc.RemoteAddr().String())
 	c.peer.Store(packPeer(LanguageUnknown, 0, cfg.Serializer))
 	c.x.Conn = c
+	c.prepareOffer()
 	return c
 }
 

@@ -62,6 +62,9 @@
 // The server presents itself as a Java server of RocketMQ 5.5.0 (DefaultConfig), because clients decide by the reported
 // language and version which requests they may send.
 //
+// Servers compress large responses to each other if the receiver asks for that (compression.go). Such a response is
+// compressed on a goroutine of its own, so later responses may overtake it.
+//
 // While a client sends one request at a time, each caller reads its own response from the socket, which saves CPU time
 // (turn.go).
 package remoting

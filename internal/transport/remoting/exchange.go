@@ -91,6 +91,8 @@ func (x *Exchange) ReplyTo() ReplyTo {
 		serial: x.Conn.responseSerializer(x.Request.Serializer),
 		oneway: x.Request.IsOneway(),
 
+		compress: x.Conn.mayCompress(&x.Request),
+
 		arrived:  x.Arrived,
 		observer: x.Observer,
 		divert:   x.Divert,
@@ -105,6 +107,8 @@ type ReplyTo struct {
 	serial Serializer
 	oneway bool
 	held   bool
+
+	compress bool // the peer has asked for compression, and the request permits it
 
 	arrived  time.Time
 	observer Observer
@@ -163,14 +167,24 @@ func (r ReplyTo) answer(resp *Command, flush bool) {
 	if r.oneway || r.conn == nil {
 		return
 	}
-	c := r.conn
-	m := meta{
-		opaque:     r.opaque,
+	m := r.conn.responseMeta(r.opaque, r.serial)
+	if !r.compress || !r.conn.sendCompressed(resp, m) {
+		r.conn.respond(resp, m, flush)
+	}
+}
+
+func (c *Conn) responseMeta(id int32, s Serializer) meta {
+	return meta{
+		opaque:     id,
 		flag:       FlagResponse,
 		version:    c.cfg.Version,
 		language:   c.cfg.Language,
-		serializer: r.serial,
+		serializer: s,
 	}
+}
+
+// respond writes a response, or an error in its place.
+func (c *Conn) respond(resp *Command, m meta, flush bool) {
 	if err := c.write(withShortError(resp), m, flush); err != nil {
 		c.answerInstead(err, resp, m, flush)
 	}

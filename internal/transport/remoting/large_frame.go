@@ -52,7 +52,8 @@ func (in *incoming) largeFrame() (size int, head []byte) {
 func (c *Conn) admitLarge() error {
 	m, in := &c.memory, &c.in
 	size, head := in.largeFrame()
-	need := blockSize(size)
+	unpacked := c.plainSizeOfLarge(head)
+	need := blockSize(size) + unpacked
 	m.countInput(0) // the first parts of waiting frames must not use up the memory for which they wait
 	if !m.account.TryReserve(need) {
 		if reserved, err := c.awaitMemory(need, head); !reserved {
@@ -60,7 +61,8 @@ func (c *Conn) admitLarge() error {
 			return err
 		}
 	}
-	m.input, in.large = need, size
+	m.input, m.unpacked = need-unpacked, unpacked
+	in.large = size
 	in.move(size)
 	return nil
 }
@@ -118,4 +120,5 @@ func (c *Conn) endLarge() {
 		in.want = idleReadBytes // the next frame will probably wait, too
 	}
 	c.memory.countInput(0)
+	c.memory.count(&c.memory.unpacked, 0)
 }

@@ -23,8 +23,9 @@ type connMemory struct {
 	socket  syscall.RawConn // also with TLS; nil: not a socket of the system
 
 	// Used by the reader only.
-	input  int // bytes in the account for the read buffer
-	window budget.Window
+	input    int // bytes in the account for the read buffer
+	unpacked int // bytes in the account for the plain body of a compressed response
+	window   budget.Window
 
 	user        atomic.Value // string
 	awaitsInput atomic.Bool  // the reader waits for the rest of a frame

@@ -152,6 +152,9 @@ func (c *Conn) handle(frame []byte) error {
 		return nil
 	}
 	c.notePeer(cmd)
+	if cmd.Flag&flagOffer != 0 {
+		c.answerOffer(cmd)
+	}
 	if c.ignoring && !cmd.IsOneway() {
 		// The server is about to close the connection. It does not execute the request, so the client can safely repeat
 		// the request on another connection.

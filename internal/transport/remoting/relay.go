@@ -58,6 +58,7 @@ func (c *Conn) keepPaceWith(client *Conn) {
 func (c *Conn) returnMemory() {
 	m := &c.memory
 	m.countInput(0)
+	m.count(&m.unpacked, 0)
 	c.out.mu.Lock()
 	defer c.out.mu.Unlock()
 	m.count(&m.output, 0)

@@ -128,6 +128,7 @@ func allMetrics(t *testing.T) map[string]metric {
 	all.add(t, audit.New(t.TempDir(), nil))
 	all.add(t, quota.NewLimiter(metadata.InMemory(), nil))
 	all.add(t, metrics.AccessRefusals(nil))
+	all.add(t, metrics.CompressedResponses(nil))
 	all.add(t, judge.New(judge.Deps{}))
 	all.add(t, usage.Metrics(nil))
 	all.add(t, clock.New(time.Now).Metric())

@@ -45,6 +45,7 @@ type Remote struct {
 func Dial(nameServers []string, dial func(context.Context, string) (net.Conn, error), credentials signing.Credentials) *Remote {
 	wire := remoting.DefaultConfig()
 	wire.Sign = router.Signer(credentials)
+	wire.Compression = remoting.AlwaysCompress()
 	r := &Remote{Client: remoting.NewClient(nil, dial, wire), dial: dial, wire: wire, spareReads: semaphore.NewWeighted(spareReads)}
 	r.names = route.NewNameServers(route.Addresses{Fixed: nameServers}, route.AsServer(r.Client), 2*time.Second)
 	return r
