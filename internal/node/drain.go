@@ -25,9 +25,9 @@ import (
 // brokers, and may have to wait for an election.
 const moveTime = 2 * time.Second
 
-// listenerHold is how long a stopping listener holds back the responses to clients that do not support GO_AWAY, such as
-// Java 4.9. Those clients do not repeat an ordered send that crosses the end of the connection. The time is well below
-// their send timeout of 3 s, and below the part of moveTime in which the listener still relays requests.
+// listenerHold is how long a stopping listener waits for the next requests of classic clients, to answer them with GO_AWAY
+// or to hold back their responses. Those clients do not repeat an ordered send that crosses the end of the connection. The
+// time is well below their send timeout of 3 s, and below the part of moveTime in which the listener still relays requests.
 const listenerHold = 800 * time.Millisecond
 
 // DrainSettings holds the settings for a planned stop of a process.

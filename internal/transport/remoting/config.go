@@ -99,12 +99,11 @@ type Config struct {
 	Silent      func(*Conn)
 	SilentAfter time.Duration
 
-	// FullHold is a fixed time for which a stopping server holds back its responses before it closes a connection. A
-	// client thread that waits for a response sends nothing more, so the close interrupts none of its requests.
-	// FullHold applies only to clients that are too old for the response code GO_AWAY and have sent a request in the
-	// last 5 s (see Conn.drain).
+	// FullHold is a fixed time for which a stopping server keeps the connection of a client that has sent a request in
+	// the last 5 s (see Conn.drain). A request in that time gets GO_AWAY, or its response is held back. Either way, the
+	// client's thread sends nothing more on the connection, so the close interrupts none of its requests.
 	//
-	// If FullHold is zero, the server stops holding back responses once the client has been silent for 30 ms. A thread
+	// If FullHold is zero, the server closes the connection once the client has been silent for 30 ms. A thread
 	// that sleeps longer between its sends may then send just as the connection closes, and that send fails. For such
 	// clients, set FullHold to more than their sleep.
 	FullHold time.Duration

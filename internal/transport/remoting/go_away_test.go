@@ -177,6 +177,33 @@ func TestStopWaitsForAPausedJavaClient(t *testing.T) {
 	}
 }
 
+// A client that pauses between its sends learns of the stop from its next request, and not from the end of the connection.
+func TestStopWaitsForTheNextRequestOfAClientThatPauses(t *testing.T) {
+	t.Parallel()
+	addr, s := serve(t, handlerFunc(echo), func(c *Config) { c.FullHold = time.Minute })
+	p := dial(t, addr)
+	send := func(opaque int32) *Command {
+		frame, err := AppendFrame(nil, &Command{Opaque: opaque, Language: LanguageJava, Version: goAwayVersion + 1})
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.send(frame)
+		return p.read()
+	}
+	send(1)
+	down := make(chan error, 1)
+	go func() { down <- s.Shutdown(bounded(t)) }()
+	testrun.Eventually(t, "a request gets GO_AWAY", func() bool { return send(2).Code == codeGoAway })
+	time.Sleep(4 * quietTime)
+	if got := send(3); got.Opaque != 3 || got.Code != codeGoAway {
+		t.Errorf("got code %d for request %d", got.Code, got.Opaque)
+	}
+	_ = p.Close()
+	if err := <-down; err != nil {
+		t.Error(err)
+	}
+}
+
 // A client may be connected without having sent anything.
 func TestStopWithSilentConnection(t *testing.T) {
 	t.Parallel()

@@ -208,7 +208,7 @@ const (
 	// clients that are too old for the response code GO_AWAY. Config.FullHold can replace this limit.
 	holdLimit = 200 * time.Millisecond
 	// leaveLimit is how long a stopping server waits for a client to stop sending. It applies to clients that support
-	// the response code GO_AWAY, which tells them to use another connection.
+	// the response code GO_AWAY, which tells them to use another connection. Config.FullHold can replace this limit.
 	leaveLimit = 400 * time.Millisecond
 	// lingerTime is how long a stopping server waits, after its last response, for the client to close the connection.
 	// After that time, the server closes the connection itself.
@@ -241,7 +241,7 @@ func (c *Conn) drain() error {
 		limit = cmp.Or(c.cfg.holdLimit, holdLimit)
 		c.out.hold(true)
 	}
-	if holdsResponses && c.cfg.FullHold > 0 && time.Since(c.x.Arrived) < activeTime {
+	if c.cfg.FullHold > 0 && time.Since(c.x.Arrived) < activeTime {
 		limit, quiet = c.cfg.FullHold, c.cfg.FullHold
 	}
 	c.refusing = true
