@@ -130,7 +130,7 @@ func (s *site) placeInLog(m *server, text string) int64 {
 
 func TestResponsesBetweenRacksAreCompressed(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		const smallLog = " --set mappedFileSizeCommitLog=4194304"
+		const smallLog = " --set mappedFileSizeCommitLog=16777216"
 		s := newSite(t)
 		line := "server --groups 1 --set brokerName=broker-a --kafka-listen :9092 --listener " + outside + smallLog +
 			" --join " + strings.Join([]string{testsite.Host(0), testsite.Host(1), testsite.Host(2)}, ",")
