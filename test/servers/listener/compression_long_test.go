@@ -130,7 +130,8 @@ func (s *site) placeInLog(m *server, text string) int64 {
 
 func TestResponsesBetweenRacksAreCompressed(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		const smallLog = " --set mappedFileSizeCommitLog=16777216"
+		// With a small cache, the master cannot repair its log from its own memory.
+		const smallLog = " --set mappedFileSizeCommitLog=16777216 --set tailCacheBytes=65536"
 		s := newSite(t)
 		line := "server --groups 1 --set brokerName=broker-a --kafka-listen :9092 --listener " + outside + smallLog +
 			" --join " + strings.Join([]string{testsite.Host(0), testsite.Host(1), testsite.Host(2)}, ",")
@@ -167,7 +168,11 @@ func TestResponsesBetweenRacksAreCompressed(t *testing.T) {
 
 		s.wantCompressed("a backup", func() { s.run("backup create file://" + t.TempDir()) })
 
+		// The repair of the first message opens the connection.
 		s.wantCompressed("a repair", func() {
+			for range 3 { // The first messages leave the cache.
+				w.want(protocol.Success, send("broker-a", strings.Repeat("x", 900_000)))
+			}
 			file, err := master.Disk.Open(firstLogFile(master), os.O_RDWR)
 			check(t, err)
 			_, errFirst := file.WriteAt(make([]byte, 100), s.placeInLog(master, first))
