@@ -12,28 +12,35 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/disk/archive"
+	"github.com/goddard-mq/goddard/internal/disk/segment"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 func (r *storeRestore) logDir() string { return filepath.Join(r.root, "commitlog") }
 
 // writeLog writes the files of the log that an earlier attempt has not completed.
-func (r *storeRestore) writeLog(ctx context.Context) error {
+func (r *storeRestore) writeLog(ctx context.Context, cfg *store.Config) error {
 	g, chunks := r.g, r.g.Chunks
+	var written []int64
+	if err := r.withLog(func(files *segment.Files) error { written = files.Starts(); return nil }); err != nil {
+		return err
+	}
 	for start := g.LogBegin; start < g.LogEnd || start == g.LogBegin; start += g.FileBytes {
 		n := 0
 		for n < len(chunks) && chunks[n].From < start+g.FileBytes {
 			n++
 		}
-		path := filepath.Join(r.logDir(), fmt.Sprintf("%020d", start))
-		if _, err := os.Stat(path); err == nil {
+		if slices.Contains(written, start) {
 			for _, c := range chunks[:n] {
 				r.o.Progress.Done.Add(c.Size)
 			}
-		} else if err := r.writeLogFile(ctx, path, start, chunks[:n]); err != nil {
+		} else if err := r.writeLogFile(ctx, cfg, start, chunks[:n]); err != nil {
 			return err
 		}
 		chunks = chunks[n:]
@@ -41,8 +48,9 @@ func (r *storeRestore) writeLog(ctx context.Context) error {
 	return vfs.SyncDirs(vfs.OS, r.logDir())
 }
 
-// writeLogFile writes a file under another name, and renames it when it is complete and on disk.
-func (r *storeRestore) writeLogFile(ctx context.Context, path string, start int64, chunks []Chunk) error {
+// writeLogFile writes a file under another name, and renames it when it is complete and on disk. It then
+// compresses the files that are due.
+func (r *storeRestore) writeLogFile(ctx context.Context, cfg *store.Config, start int64, chunks []Chunk) error {
 	f, err := os.Create(filepath.Join(r.root, "commitlog.part"))
 	if err != nil {
 		return err
@@ -60,7 +68,10 @@ func (r *storeRestore) writeLogFile(ctx context.Context, path string, start int6
 	if err = errors.Join(err, f.Close()); err != nil {
 		return err
 	}
-	return os.Rename(f.Name(), path)
+	if err := os.Rename(f.Name(), filepath.Join(r.logDir(), segment.Name(start))); err != nil {
+		return err
+	}
+	return r.compressLog(ctx, cfg, start, time.UnixMilli(w.lastTime))
 }
 
 func (r *storeRestore) writeChunk(ctx context.Context, w *logWriter, c Chunk) error {

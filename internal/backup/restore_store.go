@@ -16,6 +16,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/config"
@@ -31,6 +32,8 @@ type storeRestore struct {
 	g         *Group
 	root      string
 	placeFile string // has the directory in the tiered store, so that the next attempt uses the same one
+	// compressedBelow is the physical offset below which compression has seen all log files.
+	compressedBelow int64
 }
 
 func (r *storeRestore) run(ctx context.Context, settings []config.KV) error {
@@ -45,7 +48,11 @@ func (r *storeRestore) run(ctx context.Context, settings []config.KV) error {
 	if err := r.clean(); err != nil {
 		return err
 	}
-	if err := r.writeLog(ctx); err != nil { // first: if it fails, nothing is left in the tiered store
+	cfg, delayOf, err := r.o.Configure(settings)
+	if err != nil {
+		return fmt.Errorf("settings in the backup: %w", err)
+	}
+	if err := r.writeLog(ctx, &cfg); err != nil { // first: if it fails, nothing is left in the tiered store
 		return err
 	}
 	if err := r.writeCompacted(ctx); err != nil {
@@ -68,7 +75,10 @@ func (r *storeRestore) run(ctx context.Context, settings []config.KV) error {
 	if err := dataformat.Mark(vfs.OS, r.root, cmp.Or(r.g.StoreFormat, r.g.Format)); err != nil {
 		return err
 	}
-	return r.buildQueues(ctx, settings, contents)
+	if err := r.markCompressed(); err != nil {
+		return err
+	}
+	return r.buildQueues(ctx, cfg, delayOf, contents)
 }
 
 // clean creates the directories of the store, and removes all that an earlier attempt has left, except the log.
@@ -130,11 +140,7 @@ func (r *storeRestore) copyArchived(ctx context.Context, catalog []byte) ([]byte
 }
 
 // buildQueues opens the store, which builds its queues from the log. Those without a message in the log continue where they were.
-func (r *storeRestore) buildQueues(ctx context.Context, settings []config.KV, contents *protocol.BackupContents) (err error) {
-	cfg, delayOf, err := r.o.Configure(settings)
-	if err != nil {
-		return fmt.Errorf("settings in the backup: %w", err)
-	}
+func (r *storeRestore) buildQueues(ctx context.Context, cfg store.Config, delayOf func(int) time.Duration, contents *protocol.BackupContents) (err error) {
 	cfg.Root, cfg.Retention.Interval = r.root, math.MaxInt64
 	topics := map[string]protocol.BackupTopic{}
 	for _, t := range contents.Topics {

@@ -200,6 +200,8 @@ func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
 		Tier:       b.tier,
 		Hold:       b.holds,
 		Segments:   b.tier.Segments,
+		Format:     b.format,
+		Turns:      b.tier.Segments.Turns(),
 		Moved:      retain.Lookup{Segments: b.tier.Segments},
 		DelayOf:    b.levels.DelayOf,
 		FilterBits: b.filterBits,

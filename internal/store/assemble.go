@@ -50,7 +50,7 @@ func (s *Store) assembleDispatch() {
 	}
 }
 
-// assembleRetention creates the parts that watch the disks and remove old messages.
+// assembleRetention creates the parts that watch the disks, and compress or remove old messages.
 func (s *Store) assembleRetention() {
 	s.derived = &retentionQueues{
 		cfg:         s.cfg,
@@ -62,6 +62,7 @@ func (s *Store) assembleRetention() {
 		checkpoints: s.checkpoints,
 	}
 	s.cleaner = s.newCleaner()
+	s.compressor = s.newCompressor()
 	s.disk = &Disk{
 		cfg:     s.cfg,
 		log:     s.log,
@@ -103,6 +104,7 @@ func (s *Store) assembleWriters() {
 		deleter:     s.deleter,
 		checksums:   s.checksums,
 		summaries:   &s.summaries,
+		compressor:  s.compressor,
 	}
 }
 

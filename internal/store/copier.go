@@ -13,6 +13,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
+	"github.com/goddard-mq/goddard/internal/store/logcompress"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
@@ -32,6 +33,7 @@ type Copier struct {
 	deleter     *Deleter
 	checksums   *logChecksums
 	summaries   *summaries
+	compressor  *logcompress.Compressor
 
 	mu         vsync.Mutex       // is held while the Copier changes the log or the queues
 	entries    []commitlog.Entry // describes the records that AppendReplicated appends next
@@ -93,7 +95,7 @@ func (c *Copier) appendAgain(from, end int64, damagedOffsets []int64) error {
 		if _, err := files.ReadAt(data, from); err != nil {
 			return fmt.Errorf("read %s: %w", files.Path(from), err)
 		}
-		size, err := c.AppendReplicated(from, data)
+		size, err := c.append(from, data, nil)
 		from += int64(size)
 		switch {
 		case size > 0 && err == nil:
@@ -140,6 +142,12 @@ func (c *Copier) AppendReplicated(offset int64, data []byte) (size int, err erro
 // AppendSummarized is like AppendReplicated, but uses the master's summaries of some of the records (see
 // Store.AppendSummaries). If a summary does not match its records, it appends nothing.
 func (c *Copier) AppendSummarized(offset int64, data, summaries []byte) (size int, err error) {
+	c.compressor.PaceCopy(offset, data)
+	return c.append(offset, data, summaries)
+}
+
+// append is like AppendSummarized, and does not wait for compression.
+func (c *Copier) append(offset int64, data, summaries []byte) (size int, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	// Check the position first, because parseCopies must never see data that is already in the log. It could delete a

@@ -49,6 +49,7 @@
 //	indexer        indexer.go       adds keys to the key index
 //
 // Package retention removes old messages. The file retention.go connects that package to the log and the queues.
+// Package logcompress compresses old log files, and compress.go connects it.
 //
 // # Checkpoints and recovery
 //

@@ -30,6 +30,7 @@ func (s *Store) newCleaner() *retention.Cleaner {
 		TopicRetention: s.deps.Topics.TopicRetention, Undelivered: s.deps.State.Needs, MayRemoveEarly: s.deps.Group.MayRemoveEarly,
 		Free: s.deps.State.Free, Removed: s.deps.State.Expired, Cleaned: s.deps.State.Cleaned,
 		ReplicasNeedBegin: s.deps.Group.ReplicasNeedBegin,
+		Compress:          func() bool { return s.compressor.Check() },
 	}, retentionLog{s.log, s.deps.Logger, s.checkpoints}, s.derived)
 }
 
@@ -46,8 +47,14 @@ func (s *Store) BeyondSpace(bytes int64, level int) int64 { return s.cleaner.Bey
 // ExpiryAt returns what decides whether a message was stored up to a time in ms. It does not block.
 func (s *Store) ExpiryAt(ms int64) retention.Expiry { return s.cleaner.ExpiryAt(ms) }
 
-// LogBytes returns the size of the log, and that of the queues and the key index.
+// LogBytes returns the uncompressed size of the log, and that of the queues and the key index.
 func (s *Store) LogBytes() (log, derived int64) { return s.cleaner.LogBytes() }
+
+// LogSizes returns what compression saves in the log. It does not block.
+func (s *Store) LogSizes() retention.LogSizes { return s.cleaner.LogSizes() }
+
+// LogFileBytes returns the size on disk of the log file that contains a physical offset.
+func (s *Store) LogFileBytes(offset int64) int64 { return s.cleaner.FileBytes(offset) }
 
 // UsedPercent returns the disk usage that retention compares with its levels.
 func (s *Store) UsedPercent() int { return s.cleaner.UsedPercent() }

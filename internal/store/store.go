@@ -18,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
 	"github.com/goddard-mq/goddard/internal/store/keyindex"
+	"github.com/goddard-mq/goddard/internal/store/logcompress"
 	"github.com/goddard-mq/goddard/internal/store/retention"
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
@@ -56,6 +57,7 @@ type Store struct {
 	checkpoints    *checkpointer
 	checkpointFile *checkpointFile
 	cleaner        *retention.Cleaner
+	compressor     *logcompress.Compressor
 	derived        *retentionQueues
 	unitRepairer   *unitRepairer
 	damage         *damageLog
@@ -309,6 +311,7 @@ func (s *Store) run(end int64) {
 	}
 	s.running.Go(func() { s.checkpoints.run(ctx) })
 	s.running.Go(func() { s.maintain(ctx) })
+	s.running.Go(func() { s.compressor.Run(ctx) })
 	if s.deps.Replicated {
 		s.running.Go(func() { s.skipped.run(ctx, s.repairer) })
 	}

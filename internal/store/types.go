@@ -9,9 +9,11 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/budget"
+	"github.com/goddard-mq/goddard/internal/disk/copyturn"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/store/consumequeue"
+	"github.com/goddard-mq/goddard/internal/store/logcompress"
 	"github.com/goddard-mq/goddard/internal/store/retention"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
@@ -60,6 +62,10 @@ type Deps struct {
 	Segments retention.Segments
 	// Moved reads the messages that Segments has moved. It may be nil.
 	Moved Moved
+	// Format says whether log files may be compressed. If it is nil, they are neither compressed nor unpacked.
+	Format logcompress.Format
+	// Turns orders the copies of log files that the brokers of a process make. It may be nil.
+	Turns *copyturn.Turns
 	// FS is the file system. The default is the file system of the operating system.
 	FS vfs.FS
 	// Clock determines the store times and the ages of messages. The default is the machine's clock.

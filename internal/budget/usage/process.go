@@ -8,6 +8,8 @@ import (
 	"os"
 	"runtime"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/budget/cputime"
 )
 
 // Names of the figures about the whole process in the state of a broker. RocketMQ has none of them.
@@ -20,7 +22,7 @@ const (
 // ReportProcess calls add for each figure about this process that the operating system provides.
 func ReportProcess(add func(key string, value int64)) {
 	add(CoresKey, int64(runtime.GOMAXPROCS(0)))
-	if used, ok := cpuTime(); ok {
+	if used, ok := cputime.Process(); ok {
 		add(CPUTimeKey, int64(used/time.Microsecond))
 	}
 	if bytes, ok := residentBytes(); ok {

@@ -28,7 +28,7 @@ const (
 	vainFiles = 2
 )
 
-// State is what a Watch has found out. Its sizes are those of files, in bytes.
+// State is what a Watch has found out. Its sizes are those of files on disk, in bytes.
 type State struct {
 	// Pending is the size of the removals whose space may still come.
 	Pending int64
@@ -51,6 +51,8 @@ type Watch struct {
 	disks   map[uint64]*disk // by device
 	pending []*removal       // has the oldest first
 	vain    int64
+	// vainWeight is the sum of the weights of the removals in vain.
+	vainWeight int64
 }
 
 // disk is a file system from which files were removed.
@@ -62,6 +64,7 @@ type disk struct {
 
 type removal struct {
 	bytes, allocated, freed int64
+	weight                  int64 // is the size with which it counts as evidence
 	at                      time.Time
 	deadline                time.Time // is zero until the file system was synced
 }
@@ -71,12 +74,15 @@ func New(fsys vfs.FS, fileBytes int64) *Watch {
 	return &Watch{fs: fsys, fileBytes: fileBytes, measuring: make(chan struct{}, 1), disks: map[uint64]*disk{}}
 }
 
-// Restore continues with State.Vain of an earlier Watch. dirs has the directories of the removed files.
+// Restore continues with State.Vain of an earlier Watch whose disk kept deleted files, or with 0. dirs has the directories of the removed files.
 func (w *Watch) Restore(vain int64, dirs []string) {
 	w.measure(nil, dirs...)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.vain = vain
+	if vain > 0 {
+		w.vainWeight = max(vain, vainFiles*w.fileBytes)
+	}
 }
 
 // Enable says whether removals matter, which they do not on a disk with plenty of room. With false, the Watch forgets what
@@ -87,15 +93,20 @@ func (w *Watch) Enable(enabled bool) {
 	w.enabled = enabled
 	if !enabled {
 		w.pending = nil
-		w.vain = 0
+		w.forgetVainLocked()
 	}
+}
+
+func (w *Watch) forgetVainLocked() {
+	w.vain = 0
+	w.vainWeight = 0
 }
 
 // State returns what is known as of the last measurement. It does not block.
 func (w *Watch) State() State {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	s := State{Vain: w.vain, KeepsDeleted: w.vain >= vainFiles*w.fileBytes}
+	s := State{Vain: w.vain, KeepsDeleted: w.vainWeight >= vainFiles*w.fileBytes}
 	for _, r := range w.pending {
 		s.Pending += r.bytes
 	}
@@ -104,6 +115,15 @@ func (w *Watch) State() State {
 
 // Remove calls remove, which must remove some files, and returns its error. It waits a moment for the space.
 func (w *Watch) Remove(ctx context.Context, paths []string, remove func() error) error {
+	return w.remove(ctx, paths, 0, remove)
+}
+
+// RemoveFull is like Remove for a full file. That shows whether removals work, however small compression has made it.
+func (w *Watch) RemoveFull(ctx context.Context, path string, remove func() error) error {
+	return w.remove(ctx, []string{path}, w.fileBytes, remove)
+}
+
+func (w *Watch) remove(ctx context.Context, paths []string, leastWeight int64, remove func() error) error {
 	w.mu.Lock()
 	enabled := w.enabled
 	w.mu.Unlock()
@@ -119,6 +139,7 @@ func (w *Watch) Remove(ctx context.Context, paths []string, remove func() error)
 			dirs = append(dirs, filepath.Dir(path))
 		}
 	}
+	r.weight = max(r.bytes, leastWeight)
 	slices.Sort(dirs)
 	measured := w.measure(nil, slices.Compact(dirs)...)
 	if err := remove(); err != nil || !measured || r.allocated == 0 {
@@ -208,7 +229,7 @@ func (w *Watch) measure(newest *removal, dirs ...string) (ok bool) {
 		w.disks[device] = &d
 	}
 	if returned > w.vain/2 {
-		w.vain = 0
+		w.forgetVainLocked()
 	}
 	w.settleLocked(freed, newest)
 	return ok
@@ -230,13 +251,14 @@ func (w *Watch) settleLocked(freed int64, newest *removal) {
 	w.pending = slices.DeleteFunc(w.pending, func(r *removal) bool {
 		switch {
 		case r.freed*leastShare >= r.allocated:
-			if r.bytes >= w.fileBytes/2 { // A small file may be younger than the snapshot that keeps the large ones.
-				w.vain = 0
+			if r.weight >= w.fileBytes/2 { // A small file may be younger than the snapshot that keeps the large ones.
+				w.forgetVainLocked()
 			}
 		case r.deadline.IsZero() || time.Now().Before(r.deadline):
 			return false
 		default:
 			w.vain += r.bytes
+			w.vainWeight += r.weight
 		}
 		return true
 	})

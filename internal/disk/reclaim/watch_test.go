@@ -28,6 +28,7 @@ type model struct {
 	delay    time.Duration // is the time after which a removal frees its space
 	bySync   bool          // is true if a sync of the file system frees the space
 	rate     int64         // is what others write, in bytes a second
+	full     bool          // is true if the files are removed with RemoveFull
 	other    int64
 	removals []*freeing
 }
@@ -67,11 +68,17 @@ func (m *model) remove(bytes, burst int64) {
 	if err := vfs.WriteFile(m, "/data/file", make([]byte, bytes)); err != nil {
 		m.t.Fatal(err)
 	}
-	err := m.watch.Remove(m.t.Context(), []string{"/data/file"}, func() error {
+	remove := func() error {
 		m.removals = append(m.removals, &freeing{time.Now(), m.delay, bytes})
 		m.other += burst
 		return m.Remove("/data/file")
-	})
+	}
+	var err error
+	if m.full {
+		err = m.watch.RemoveFull(m.t.Context(), "/data/file", remove)
+	} else {
+		err = m.watch.Remove(m.t.Context(), []string{"/data/file"}, remove)
+	}
 	if err != nil {
 		m.t.Fatal(err)
 	}
@@ -189,4 +196,22 @@ func TestWhenADiskStopsKeepingDeletedFiles(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestCompressedFileCountsLikeAFullOne(t *testing.T) {
+	t.Parallel()
+	run(t, "under a snapshot, and after it", func(m *model) {
+		m.full = true
+		m.delay = never
+		m.remove(fileBytes/16, 0)
+		m.remove(fileBytes/16, 0)
+		if !m.pass(15) || m.watch.State().Vain != fileBytes/8 {
+			m.t.Fatalf("the state is %+v", m.watch.State())
+		}
+		m.delay = 0
+		m.remove(fileBytes/64, 0)
+		if m.watch.State().KeepsDeleted {
+			m.t.Error("a removal that works has changed nothing")
+		}
+	})
 }

@@ -78,6 +78,9 @@ type Options struct {
 	// ReplicasNeedBegin returns the physical offset at which the log must begin, so that enough slaves have disk space
 	// to accept messages. It returns 0 if they have, and at a slave. It does not block, and may be nil.
 	ReplicasNeedBegin func() int64
+	// Compress is called after each measurement of the disks, and starts the compression of the log files that are due.
+	// It reports whether a broker on the log's disk has such files. It may be nil.
+	Compress func() (pending bool)
 
 	Tier     Tier     // is nil if the store has no tiered storage
 	Hold     Hold     // is nil if the store has no consumers
@@ -266,7 +269,8 @@ func (r *round) removeLogFiles(ctx context.Context) {
 	c := r.c
 	expire := r.mayExpire()
 	defer c.endMove()
-	for left := r.cfg.BatchMax; left > 0; left-- {
+	fileBytes := c.log.Files().FileSize()
+	for left := float64(r.cfg.BatchMax); left > 0; {
 		starts := c.log.Files().Starts()
 		// Never remove the newest file. Also keep a file that has records which are not in their queues yet. Such a
 		// record may belong to a topic with a longer retention time. The cleaner would overlook it, because it searches
@@ -279,8 +283,13 @@ func (r *round) removeLogFiles(ctx context.Context) {
 		if why == "" {
 			return
 		}
-		if c.segmentBytes()-before > c.log.Files().FileSize()/2 {
-			left++ // This file frees little space, so it must not use up the round.
+		// A full disk needs bytes, because new messages may not compress. So a compressed file counts as a part of one.
+		part := 1.0
+		if why == CauseDisk {
+			part = min(float64(c.FileBytes(starts[0]))/float64(fileBytes), 1)
+		}
+		if c.segmentBytes()-before <= fileBytes/2 { // A file that frees little space must not use up the round.
+			left -= part
 		}
 		// Write a checkpoint first, so that no queue forgets its next offset. Without it, this could happen:
 		//  1. The log file is removed while the queue entries of its messages are not on disk yet.
@@ -295,7 +304,7 @@ func (r *round) removeLogFiles(ctx context.Context) {
 		}
 		oldStarts := startsOf(c.queues.All())
 		path := c.log.Files().Path(starts[0])
-		err := c.removals.Remove(ctx, []string{path}, c.log.RemoveFirst)
+		err := c.removals.RemoveFull(ctx, path, c.log.RemoveFirst)
 		c.lastRemoval.Store(new(time.Now()))
 		c.endMove()
 		r.reportRemoved(oldStarts, why)
@@ -315,7 +324,7 @@ func (r *round) removeLogFiles(ctx context.Context) {
 		c.noteRemoved(starts[0])
 		// Stop if the settings have changed since this round began. For example, an operator may have raised the
 		// retention time to save the remaining files. The next round uses the new settings.
-		if !sleep.For(ctx, r.cfg.LogPause) || c.o.Config() != r.cfg {
+		if !sleep.For(ctx, time.Duration(part*float64(r.cfg.LogPause))) || c.o.Config() != r.cfg {
 			return
 		}
 	}
@@ -382,12 +391,12 @@ func (r *round) lackOfSpace(fileEnd int64) Cause {
 	switch {
 	case r.tooLarge():
 		return r.checkEarlyRemoval(fileEnd, CauseSize)
-	case !c.mayGainSpace(): // The disks of the replicas are not affected.
+	case !c.mayGainSpace() || c.AwaitsCompression(): // The disks of the replicas are not affected.
 	// As with a size limit, the master does not wait to hand over its role, because its disk is not full yet.
 	case r.cfg.CleanForcibly && c.o.Segments != nil && c.o.Segments.Urgent(fileEnd) && r.moves() && r.mayRemoveEarly(fileEnd, CauseSize):
 		return CauseDisk
 	case r.cfg.CleanForcibly && c.usedPercent() > clean && c.stillAbove(clean):
-		if c.awaitsSpace(clean) {
+		if c.awaitsSpace(clean) || c.AwaitsCompression() {
 			break
 		}
 		if c.cleaningHelps(clean) {
@@ -405,7 +414,7 @@ func (r *round) lackOfSpace(fileEnd int64) Cause {
 	return r.spaceForReplicas(fileEnd)
 }
 
-// tooLarge reports whether the store is larger than fileReservedBytes.
+// tooLarge reports whether the store is larger than fileReservedBytes. It counts uncompressed bytes, so that all replicas agree.
 func (r *round) tooLarge() bool {
 	c := r.c
 	return r.cfg.ReservedBytes > 0 && c.log.Max()-c.log.Min()+c.queues.Bytes()+c.segmentBytes() > r.cfg.ReservedBytes

@@ -56,7 +56,7 @@ var testNoon = time.Date(2026, 3, 10, 12, 0, 0, 0, time.UTC)
 func newFakeStore(t *testing.T) *fakeStore {
 	disk := faultfs.NewDisk()
 	must(t, disk.MkdirAll("/data/log"))
-	files, err := segment.Open(segment.NewHandles(disk, 16), fileBytes, "/data/log")
+	files, err := segment.OpenLog(segment.NewHandles(disk, 16), fileBytes, 0, []string{"/data/log"}, nil)
 	must(t, err)
 	for i := range int64(logFiles) {
 		must(t, files.Create(i*fileBytes))

@@ -30,9 +30,10 @@ type disks struct {
 	// crowded is true if, after the last round, even an empty log would have left the disk nearly full.
 	crowded atomic.Bool
 
-	mu     vsync.Mutex
-	full   bool // is true while messages are refused because a disk is full
-	growth growth
+	mu          vsync.Mutex
+	full        bool // is true while messages are refused because a disk is full
+	growth      growth
+	compression compressionWait
 	// warned is the severity of the last warning about disk usage: 0 for none, 1 for filling up, 2 for nearly full.
 	warned   int
 	warnedAt time.Duration // is the time of the last warning, by the monotonic clock
@@ -70,10 +71,12 @@ func (c *Cleaner) MeasureDisks() {
 	cfg := c.o.Config()
 	c.observeRemovals(cfg)
 	_, clean, refuse := cfg.DiskLevels()
-	used := c.usedPercent()
+	pending := c.compressionPending()
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	used := c.usedPercent()
 	_, now := c.o.Clock()
+	d.compression.update(pending, now, used, refuse)
 	d.growth.add(now, max(ratio(d.log.Load()), ratio(d.queues.Load())))
 	c.warnLocked(now, used)
 	switch {
@@ -140,6 +143,9 @@ func (c *Cleaner) fullError(used int) error {
 	}
 	if c.CannotFree() {
 		return fmt.Errorf("%s; %w", text, errKeepsDeleted)
+	}
+	if c.AwaitsCompression() {
+		return fmt.Errorf("%s; log files are being compressed to make room", text)
 	}
 	if kept := c.keepReason.Load(); kept != nil && *kept != nil {
 		return fmt.Errorf("%s; old log files cannot be removed: %w", text, *kept)
@@ -224,8 +230,7 @@ func (c *Cleaner) stillAbove(level int) bool {
 // cleaner removes unexpired messages only if that can bring the usage down to diskSpaceCleanForciblyRatio.
 func (c *Cleaner) cleaningHelps(level int) bool {
 	log, queues := c.DiskUsage()
-	files := c.log.Files()
-	gain := int64(files.Len()-1) * files.FileSize()
+	gain := c.removableBytes()
 	if c.o.Segments != nil { // Beside large segments, each log is short, and only all brokers together can free enough.
 		gain += c.o.Segments.SharedBytes()
 	}

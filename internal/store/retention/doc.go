@@ -17,7 +17,8 @@
 //
 // Start reading at Cleaner.Clean. The file topics.go hides expired messages, segments.go moves wanted messages out
 // of a log file, hold.go keeps the file where they cannot move, log_times.go
-// finds the age of a log file, disk.go measures the disks, and unfreed.go pauses removals that free no space.
+// finds the age of a log file, disk.go measures the disks, unfreed.go pauses removals that free no space, and
+// compressed.go lets compression go first.
 //
 // The corresponding classes of RocketMQ are DefaultMessageStore.CleanCommitLogService and CleanConsumeQueueService.
 package retention

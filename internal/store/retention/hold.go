@@ -29,7 +29,8 @@ func (r *round) keptAfterExpiry(fileEnd int64) bool {
 		return false
 	}
 	expired, clean, refuse := r.cfg.DiskLevels()
-	if level := min(expired, clean, refuse); r.c.usedPercent() > level && r.c.stillAbove(level) && r.c.mayGainSpace() {
+	level := min(expired, clean, refuse)
+	if r.c.usedPercent() > level && r.c.stillAbove(level) && r.c.mayGainSpace() && !r.c.AwaitsCompression() {
 		return false
 	}
 	return hold.Wants(fileEnd)

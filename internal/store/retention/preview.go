@@ -11,26 +11,29 @@ import "github.com/goddard-mq/goddard/internal/disk/vfs"
 // Unlike a round of cleaning, it does not spare the newest file, which would go as soon as it is full.
 func (c *Cleaner) BeyondSpace(bytes int64, level int) int64 {
 	begin, end := c.log.Min(), c.log.Max()
-	var excess int64
+	var plain, stored int64 // are the excess in uncompressed bytes, and that on disk
 	if bytes > 0 {
-		excess = end - begin + c.queues.Bytes() + c.segmentBytes() - bytes
+		plain = end - begin + c.queues.Bytes() + c.segmentBytes() - bytes
 	}
 	if c.usedPercent() > level && c.cleaningHelps(level) {
 		log, queues := c.DiskUsage()
-		excess = max(excess, bytesAbove(log, level), bytesAbove(queues, level))
+		stored = max(bytesAbove(log, level), bytesAbove(queues, level))
 	}
-	if excess <= 0 {
+	if plain <= 0 && stored <= 0 {
 		return 0
 	}
-	for _, start := range c.log.Files().Starts() {
-		if start >= begin+excess {
-			return min(start, end)
+	offset := begin
+	for _, f := range c.log.Files().Infos() {
+		if f.Start >= begin+plain && stored <= 0 {
+			return min(f.Start, end)
 		}
+		offset = f.Start + stored
+		stored -= f.Bytes
 	}
-	return min(begin+excess, end)
+	return min(max(begin+plain, offset), end)
 }
 
-// LogBytes returns the size of the log, and that of the queues and the key index.
+// LogBytes returns the uncompressed size of the log, and that of the queues and the key index.
 func (c *Cleaner) LogBytes() (log, derived int64) { return c.log.Max() - c.log.Min(), c.queues.Bytes() }
 
 // UsedPercent returns the last measured usage of the fullest disk.

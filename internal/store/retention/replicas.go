@@ -14,12 +14,12 @@ import "github.com/goddard-mq/goddard/internal/observe/events"
 const removalStep = 2
 
 // WantedBegin returns the physical offset at which the log should begin, so that the disk gets nearer to
-// diskSpaceCleanForciblyRatio. It returns 0 if the disk is below that level, or if removing files cannot get it there.
-// It does not block.
+// diskSpaceCleanForciblyRatio. It returns 0 if the disk is below that level, if removing files cannot get it there, or
+// while compression makes room. It does not block.
 func (c *Cleaner) WantedBegin() int64 {
 	cfg := c.o.Config()
 	_, clean, _ := cfg.DiskLevels()
-	if !cfg.CleanForcibly || !c.cleaningHelps(clean) || !c.mayGainSpace() || c.awaitsSpace(clean) {
+	if !cfg.CleanForcibly || !c.cleaningHelps(clean) || !c.mayGainSpace() || c.awaitsSpace(clean) || c.AwaitsCompression() {
 		return 0
 	}
 	if c.CannotFree() { // One file is enough for a trial.

@@ -24,14 +24,14 @@ type Segments interface {
 	Move(ctx context.Context, end int64, r *Round) error
 	// EndMove is called when that file is removed, or stays. Until then, no other broker copies a file to the same disk.
 	EndMove()
-	// Copying returns how many bytes a disk has twice, because a move of any broker has not ended yet. Any goroutine may
-	// call it.
+	// Copying returns how many bytes a disk has twice, because a move or a compression of any broker has not ended yet.
+	// Any goroutine may call it.
 	Copying(device uint64) int64
 	// Urgent reports whether the file should go although the disk is not full yet. Large backlogs free no space when
 	// they move, so they must have left the log before other topics need the space behind them.
 	Urgent(end int64) bool
-	// Bytes returns the size of the segments.
-	Bytes() int64
+	// PlainBytes returns the uncompressed size of the segments.
+	PlainBytes() int64
 	// SharedBytes returns the size of the segments of all brokers on the disk, and of the logs of the other brokers. It
 	// returns 0 if none of them has segments.
 	SharedBytes() int64
@@ -46,7 +46,9 @@ type Round struct {
 	Moves bool
 	// ReplicasFull is true at a master that must remove log files, because too few of its replicas have room.
 	ReplicasFull bool
-	// LogBytes returns the size of the log, and that of the queues and the key index.
+	// Compressing is the result of Cleaner.AwaitsCompression.
+	Compressing bool
+	// LogBytes returns the uncompressed size of the log, and that of the queues and the key index.
 	LogBytes func() (log, derived int64)
 	// MeasureDisks renews the refusal of a full disk. A long move must call it at intervals.
 	MeasureDisks func()
@@ -59,6 +61,7 @@ func (r *round) forSegments() *Round {
 	return &Round{
 		Now:          r.now,
 		ReplicasFull: c.o.ReplicasNeedBegin != nil && c.o.ReplicasNeedBegin() > 0,
+		Compressing:  c.AwaitsCompression(),
 		LogBytes:     c.LogBytes,
 		MeasureDisks: c.MeasureDisks,
 		Removed:      r.report,
@@ -111,12 +114,12 @@ func (c *Cleaner) usage(dir string) (vfs.Usage, error) {
 	return u, err
 }
 
-// segmentBytes returns the size of the segments.
+// segmentBytes returns the uncompressed size of the segments.
 func (c *Cleaner) segmentBytes() int64 {
 	if c.o.Segments == nil {
 		return 0
 	}
-	return c.o.Segments.Bytes()
+	return c.o.Segments.PlainBytes()
 }
 
 // movedBelow returns the physical offset below which no broker of the group needs the log.

@@ -35,10 +35,10 @@ func (c *Cleaner) CannotFree() bool {
 }
 
 // observeRemovals is called after each measurement of the disks. Removals matter from the lowest usage at which messages
-// can go for lack of space, which includes urgent moves and the shares of backlogs.
+// can go for lack of space.
 func (c *Cleaner) observeRemovals(cfg *Config) {
-	expired, clean, refuse := cfg.DiskLevels()
-	c.removals.Enable(c.usedPercent() >= min(expired, clean*3/4, refuse*5/6))
+	expired, _, _ := cfg.DiskLevels()
+	c.removals.Enable(c.usedPercent() >= min(expired, cfg.ShortPercent()))
 	c.removals.Observe()
 }
 

@@ -28,7 +28,7 @@ func (otherBrokers) Move(context.Context, int64, *Round) error { return nil }
 func (otherBrokers) EndMove()                                  {}
 func (otherBrokers) Copying(uint64) int64                      { return 0 }
 func (otherBrokers) Urgent(int64) bool                         { return false }
-func (otherBrokers) Bytes() int64                              { return 0 }
+func (otherBrokers) PlainBytes() int64                         { return 0 }
 func (otherBrokers) SharedBytes() int64                        { return 3 * fileBytes }
 func (otherBrokers) MovedBelow() int64                         { return 0 }
 

@@ -31,6 +31,7 @@ type BrokerHAInfo struct {
 	MasterAddr    string `header:"masterAddress,omitempty"`   // of its main port
 	MasterFlushed int64  `header:"masterFlushOffset,omitempty"`
 	LogBegin      int64  `header:"masterMinOffset,omitempty"`        // start of its commit log. Goddard
+	LogSaved      int64  `header:"masterSavedBytes,omitempty"`       // what compression saves in its commit log. Goddard
 	LogFileSize   int64  `header:"masterFileSize,omitempty"`         // of its commit log, bytes. Goddard
 	Tiered        bool   `header:"tiered,omitempty"`                 // the group has messages in a tiered store. Goddard
 	BrokerName    string `header:"brokerName,omitempty"`             // in the response. Goddard

@@ -149,4 +149,6 @@ type ReadForMirrorResponse struct {
 	Confirmed    int64 `header:"confirmed"`
 	Written      int64 `header:"written"`
 	StoredFormat int32 `header:"storedFormat"`
+	// Compresses is true if the source has compressed log files, and so has finished the upgrade.
+	Compresses bool `header:"compresses,omitempty"`
 }

@@ -98,9 +98,9 @@ func (b *backedUp) create() (*backup.Manifest, *backup.Progress) {
 }
 
 // restore returns the settings of a broker with a backup. It has another name, in another cluster.
-func (b *backedUp) restore(m *backup.Manifest) broker.Config {
+func (b *backedUp) restore(m *backup.Manifest, change ...func(*broker.Config)) broker.Config {
 	b.Helper()
-	cfg, data := testConfig(b.T, eightFiles), b.TempDir()
+	cfg, data := testConfig(b.T, append([]func(*broker.Config){eightFiles}, change...)...), b.TempDir()
 	_, err := backup.Restore(b.Context(), backup.RestoreOptions{
 		Archive: b.archive, Manifest: m, Data: data, Progress: new(backup.Progress),
 		Together:  func(first string) []string { return []string{first} },

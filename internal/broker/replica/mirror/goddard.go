@@ -42,6 +42,11 @@ func (s goddardSource) Range(ctx context.Context) (Range, error) {
 	if int(h.StoredFormat) > dataformat.Current {
 		return Range{}, fmt.Errorf("%w: it uses data format %d. Upgrade the mirror to the version of the source", ErrUnsupported, h.StoredFormat)
 	}
+	if h.Compresses && !s.format.MayCompress() {
+		if err := s.format.InheritCompression(); err != nil {
+			return Range{}, err
+		}
+	}
 	return Range{h.Begin, h.Confirmed, h.Written}, s.format.Raise(int(h.StoredFormat))
 }
 

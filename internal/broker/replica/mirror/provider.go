@@ -58,6 +58,7 @@ func (p *Provider) Serve(ctx context.Context, x *remoting.Exchange) (*remoting.C
 		p.Format.Mirrored(p.Gate.Caller(x).Addr.String(), req.Format)
 		h := &protocol.ReadForMirrorResponse{Confirmed: p.Store.Readable(), StoredFormat: int32(p.Format.Stored())}
 		h.Begin, h.Written = p.Store.LogRange()
+		h.Compresses = p.Store.LogSizes().Compressed > 0
 		return &remoting.Command{Header: header.Of(h)}, nil
 	case protocol.MirrorLog:
 		return nil, p.sendLog(ctx, x, req.Offset, min(req.Size, p.Store.Readable()-req.Offset))

@@ -51,6 +51,9 @@ func (f *failover) copying() (moving bool, rate int64) {
 func (f *failover) roomFor(bytes int64) (err error) {
 	if bytes > 0 {
 		if moving, _ := f.copying(); moving {
+			if f.store.Compresses() { // The copy will save as much as the log of the master does.
+				bytes -= min(max(f.slave.masterSaved.Load()-f.store.LogSizes().Saved(), 0), bytes)
+			}
 			err = f.store.Disk().RoomFor(bytes)
 		}
 	}

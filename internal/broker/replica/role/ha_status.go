@@ -18,6 +18,7 @@ func (r *Role) HAInfo() *protocol.BrokerHAInfo {
 	return &protocol.BrokerHAInfo{
 		MasterHAAddr: self.HAAddr, MasterAddr: self.Addr, MasterFlushed: end, LogBegin: begin, LogFileSize: r.d.Files.LogFileBytes, BrokerName: self.Name, Formats: r.formats(),
 		Tiered: tiered, LogID: r.logID(), Compression: string(r.side().Mode), Rack: r.side().Rack,
+		LogSaved: r.store.LogSizes().Saved(),
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/replica/replication"
@@ -26,6 +27,8 @@ type slave struct {
 	follower *replication.Follower
 	lost     *replication.LostParts     // nil in a group without a controller
 	private  vsync.Pointer[privateAddr] // nil while the master answers at its registered address
+	// masterSaved is how many bytes compression had saved in the log of the master when the follower last connected.
+	masterSaved atomic.Int64
 
 	mu           vsync.Mutex
 	masterAddr   string // of the master's main port, "" while it is not known
@@ -113,6 +116,12 @@ func (s *slave) findMaster(ctx context.Context) (origin replication.Origin, err 
 			return origin, err
 		}
 		origin.Formats, origin.Compression = ha.Formats, sideOf(&ha)
+		s.masterSaved.Store(ha.LogSaved)
+		if ha.LogSaved > 0 && !s.d.Format.MayCompress() {
+			if err := s.d.Format.InheritCompression(); err != nil {
+				return origin, err
+			}
+		}
 	}
 	origin.Addr = haAddr
 	for key, value := range map[string]*int64{"commitLogMinOffset": &origin.Begin, "commitLogMaxOffset": &origin.End} {

@@ -13,7 +13,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
-// Backlog is the size of the wanted messages of a topic, in bytes.
+// Backlog is the size of the wanted messages of a topic, in uncompressed bytes.
 type Backlog struct {
 	Topic    string `json:"topic"` // is "" for the sum of many small backlogs, which stay as they are
 	Firm     int64  `json:"firm"`
@@ -33,7 +33,7 @@ func (b *Backlog) Add(other Backlog) {
 	b.Unclaimed += other.Unclaimed
 }
 
-// Claim is what one broker has on the disk of its log. All sizes are in bytes.
+// Claim is what one broker has on the disk of its log. Sizes are in bytes on that disk, except for Backlogs.
 type Claim struct {
 	Disk     vfs.Usage
 	Bytes    int64 // is the size of the broker's log, queues, key index and segments on this disk
@@ -43,6 +43,9 @@ type Claim struct {
 	// that disk is too full.
 	Away, Overflow int64
 	Backlogs       []Backlog
+	// Saved is what compression saves in the log and in segments. SavedInBacklogs is the most of it that can belong to
+	// the backlogs.
+	Saved, SavedInBacklogs int64
 	// Removals says which of the broker's removed files still take space.
 	Removals reclaim.State
 }
@@ -61,7 +64,8 @@ var AllStays = Shares{Small: Unlimited, SpareCap: Unlimited, OptionalCap: Unlimi
 // Verdict is what the brokers on a disk must do.
 type Verdict struct {
 	Shares
-	// Limit is the space for all backlogs, and Firm the size of their firm parts.
+	// Limit is the size that all backlogs can reach if they compress like the present data. It serves only for warnings
+	// and for the order of work. Firm is the size of their firm parts.
 	Limit, Firm int64
 	// Vacant is how many bytes of segments can come from another disk before a backlog has to shrink.
 	Vacant int64
@@ -88,6 +92,9 @@ const (
 // Backlogs may fill five sixths of the space below refusePercent that other data leave. By default, that is 75 % of a
 // disk that has no other data. The rest is for moves, and for the topics whose groups keep up.
 //
+// Backlogs count as if compression had saved as much in them as it can have. So a backlog shrinks or is refused only if
+// it really takes that space.
+//
 // No backlog shrinks while the disk keeps deleted files.
 func Judge(claims []Claim, disk vfs.Usage, refusePercent int, refusing bool) Verdict {
 	disk = uncompressed(disk, claims)
@@ -97,6 +104,7 @@ func Judge(claims []Claim, disk vfs.Usage, refusePercent int, refusing bool) Ver
 	var v Verdict
 	var backlogs []Backlog
 	var away, overflow, wanted, optional int64
+	var data, allSaved, saved int64
 	firmByTopic := map[string]int64{}
 	endless := map[string]bool{}
 	for _, c := range claims {
@@ -106,6 +114,9 @@ func Judge(claims []Claim, disk vfs.Usage, refusePercent int, refusing bool) Ver
 		} else { // Otherwise each removal would lower the limit, and so cause the next one.
 			other -= c.Removals.Pending + c.Removals.Vain
 		}
+		data += c.Bytes - c.Indexes
+		allSaved += c.Saved
+		saved += c.SavedInBacklogs
 		away += c.Away
 		overflow = max(overflow, c.Overflow)
 		backlogs = append(backlogs, c.Backlogs...)
@@ -123,12 +134,20 @@ func Judge(claims []Claim, disk vfs.Usage, refusePercent int, refusing bool) Ver
 	}
 	full := disk.Usable() / 100 * int64(refusePercent)
 	onDisk := max(full-max(other, 0), 0) / 6 * 5
-	v.Limit = onDisk + max(away-overflow, 0)
-	v.Vacant = max(onDisk-(wanted-away), 0)
+	limit := onDisk + max(away-overflow, 0)
+	v.Limit = limit + max(saved, scale(limit, allSaved, data+away))
+	v.Vacant = max(onDisk-(wanted-saved-away), 0)
+	firm := v.Firm - saved // The firm parts take at least that.
+	room := limit - firm
+	// What a backlog gives up frees less than its size, so the backlogs take several rounds to shrink. Close to a refusal
+	// of all sends there is no time for that.
+	if excess := wanted - saved - limit; excess > 0 && used > full/18*17 {
+		room -= scale(excess, saved, wanted-saved)
+	}
 	smallRoom := disk.Usable() / 100 * smallPercent
 	// Spare messages must not bring the disk near a refusal, so they may get only a fifth of smallRoom.
-	left := full/9*8 - max(other, 0) - (v.Firm - away)
-	v.Shares = divide(backlogs, v.Limit-v.Firm, smallRoom, min(max(left, smallRoom/5), smallRoom))
+	left := full/9*8 - max(other, 0) - (firm - away)
+	v.Shares = divide(backlogs, room, smallRoom, min(max(left, smallRoom/5), smallRoom))
 	if keepsDeleted {
 		v.SpareCap = Unlimited
 		v.OptionalCap = Unlimited
@@ -143,16 +162,34 @@ func Judge(claims []Claim, disk vfs.Usage, refusePercent int, refusing bool) Ver
 	if used < threshold(full/6*5) { // Nothing goes, and nobody is refused, while the disk itself has room.
 		v.SpareCap = Unlimited
 		v.OptionalCap = Unlimited
-	} else if v.Firm >= threshold(v.Limit) {
+	} else if firm >= threshold(limit) {
 		v.Refused = withoutSmallest(firmByTopic, smallRoom)
 		return v
 	}
 	nearly := func(bytes int64) int64 { return threshold(bytes / 100 * endlessPercent) }
-	if len(endless) > 0 && optional > smallRoom && used >= nearly(full/6*5) && v.Firm+optional >= nearly(v.Limit) {
+	if len(endless) > 0 && optional > smallRoom && used >= nearly(full/6*5) && firm+optional >= nearly(limit) {
 		v.Refused = withoutSmallest(firmByTopic, smallRoom)
 		maps.DeleteFunc(v.Refused, func(topic string, _ int64) bool { return !endless[topic] })
 	}
 	return v
+}
+
+// scale returns bytes * part / whole without an overflow, or 0 if whole is not positive.
+func scale(bytes, part, whole int64) int64 {
+	if whole <= 0 {
+		return 0
+	}
+	return int64(min(float64(bytes)*float64(part)/float64(whole), math.MaxInt64/4))
+}
+
+// Postpone changes a verdict while compression makes room: no backlog shrinks, and no refusal begins. refusing is as for
+// Judge.
+func (v *Verdict) Postpone(refusing bool) {
+	v.SpareCap = Unlimited
+	v.OptionalCap = Unlimited
+	if !refusing {
+		v.Refused = nil
+	}
 }
 
 // compressedRatio is by how much the claims must exceed the used space of a disk to show that it compresses. A smaller

@@ -4,6 +4,7 @@
 package diskshare
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -226,4 +227,59 @@ func TestNothingIsGivenUpForSpaceThatIsNotGained(t *testing.T) {
 			t.Errorf("%s: got %+v", c.what, v)
 		}
 	}
+}
+
+func TestJudgeOfCompressedBacklogs(t *testing.T) {
+	t.Parallel()
+	for situation, row := range map[string]struct {
+		used, saved int64
+		backlog     Backlog
+		postponed   bool
+		cap         int64 // in percent; 0: unlimited
+		refused     bool
+	}{
+		"a backlog beside incompressible data": {used: 85, saved: 990, backlog: firmOf("a", 1000)},
+		"one that is really below the limit":   {used: 85, saved: 226, backlog: firmOf("a", 300)},
+		"one that has really reached it":       {used: 85, saved: 225, backlog: firmOf("a", 300), refused: true},
+		"while compression makes room":         {used: 85, backlog: firmOf("a", 80), postponed: true},
+		"an optional one loses only an excess": {used: 85, saved: 240, backlog: optionalOf("a", 320), cap: 315},
+		"close to a refusal, it loses enough":  {used: 86, saved: 240, backlog: optionalOf("a", 320), cap: 300},
+		"it waits for compression":             {used: 86, backlog: optionalOf("a", 80), postponed: true},
+	} {
+		c := claim(row.used, row.backlog)
+		c.Saved = row.saved * percent
+		c.SavedInBacklogs = c.Saved
+		v := Judge([]Claim{c}, diskAt(row.used), 90, false)
+		if row.postponed {
+			v.Postpone(false)
+		}
+		if v.OptionalCap != cmp.Or(row.cap*percent, Unlimited) || (len(v.Refused) > 0) != row.refused {
+			t.Errorf("%s: got %+v", situation, v)
+		}
+	}
+}
+
+func TestMoveGetsTheTurnBeforeCompression(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var l Ledger
+		order := make(chan string, 2)
+		copyFile := func(name string, begin func(context.Context, uint64) bool) {
+			begin(t.Context(), 0)
+			order <- name
+			l.EndCopy(0)
+		}
+		l.BeginLaterCopy(t.Context(), 0)
+		go copyFile("compression", l.BeginLaterCopy)
+		synctest.Wait()
+		go copyFile("move", l.BeginCopy)
+		synctest.Wait()
+		if !l.Awaited(0) || l.Awaited(1) {
+			t.Error("the broker that has the turn does not know of the move")
+		}
+		l.EndCopy(0)
+		if first, second := <-order, <-order; first != "move" {
+			t.Errorf("the order is %s, %s", first, second)
+		}
+	})
 }

@@ -164,8 +164,8 @@ const trafficShare = 2
 
 // Growth returns by how many bytes the disk would fill before the removal of log files pays off. Copying a file of
 // wanted messages frees nothing, and producers go on meanwhile. It pays off only if a mostly unwanted file follows.
-// The log has the physical offsets [begin, end).
-func (p Plan) Growth(begin, end, fileBytes int64) (peak int64) {
+// The log has the physical offsets [begin, end). stored returns the size on disk of the file at an offset.
+func (p Plan) Growth(begin, end, fileBytes int64, stored func(file int64) int64) (peak int64) {
 	wanted := map[int64]int64{}
 	for _, q := range p {
 		for _, piece := range q.Pieces {
@@ -178,7 +178,7 @@ func (p Plan) Growth(begin, end, fileBytes int64) (peak int64) {
 	var gain int64
 	for file := begin; file+fileBytes <= end; file += fileBytes {
 		copied := min(wanted[file], fileBytes)
-		change := copied/trafficShare - (fileBytes - copied)
+		change := scale(copied/trafficShare-(fileBytes-copied), stored(file), fileBytes)
 		changes = append(changes, change)
 		gain += max(-change, 0)
 	}

@@ -190,7 +190,7 @@ func TestGrowth(t *testing.T) {
 	} {
 		p := planOf(row.queues)
 		p.FitDisk(Shares{}, true)
-		if got := p.Growth(0, row.files*100+99, 100); got != row.want {
+		if got := p.Growth(0, row.files*100+99, 100, func(int64) int64 { return 100 }); got != row.want {
 			t.Errorf("%s: the disk would grow by %d bytes, want %d", situation, got, row.want)
 		}
 	}

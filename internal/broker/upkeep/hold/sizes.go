@@ -29,10 +29,15 @@ func (s *Service) measureRoom() *room {
 	p := s.parts.Load()
 	info := p.Store.Info()
 	_, _, refuse := s.d.Config().DiskLevels()
+	log := p.Store.LogSizes()
+	free := max(info.DiskFree-info.DiskTotal/100*int64(100-refuse), 0)
+	if log.Compressed > 0 && log.Stored > 0 { // This estimate serves only for warnings.
+		free = int64(float64(free) * float64(log.Plain) / float64(log.Stored))
+	}
 	return &room{
 		moving:     p.Segments.MayMove(s.d.Config().HoldUnread),
 		verdict:    p.Segments.Verdict(),
-		forLog:     info.LogMax - info.LogMin + max(info.DiskFree-info.DiskTotal/100*int64(100-refuse), 0),
+		forLog:     info.LogMax - info.LogMin + free,
 		logEnd:     info.LogMax,
 		newestFile: info.LogMax - info.LogMax%s.d.FileBytes,
 		full:       p.Store.LogIsFull(),

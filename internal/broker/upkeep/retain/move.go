@@ -13,6 +13,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/diskshare"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/disk/copyturn"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/store/retention"
@@ -107,6 +108,9 @@ func (s *Segments) EndMove() {
 	}
 }
 
+// Turns returns the turns to copy a log file, which the compression of the log shares with moves.
+func (s *Segments) Turns() *copyturn.Turns { return &s.d.Disks.Turns }
+
 // Copying implements retention.Segments.
 func (s *Segments) Copying(device uint64) int64 { return s.d.Disks.Copying(device) }
 
@@ -199,7 +203,7 @@ func (s *Segments) mayWaitForMaster(round *retention.Round) bool {
 		return false
 	}
 	log, derived := round.LogBytes()
-	if limit, size := cfg.Retention.ReservedBytes, log+derived+s.Bytes(); limit > 0 && size > limit {
+	if limit, size := cfg.Retention.ReservedBytes, log+derived+s.PlainBytes(); limit > 0 && size > limit {
 		return size <= limit+limit/4+2*cfg.LogFileBytes
 	}
 	_, clean, _ := cfg.Retention.DiskLevels()

@@ -114,8 +114,13 @@ func (s *Segments) claim(round *retention.Round, at *place, backlogs []diskshare
 			claim.Indexes += g.size - g.recordBytes
 		}
 	}
-	log, derived := round.LogBytes()
-	claim.Bytes = log + claim.Segments
+	_, derived := round.LogBytes()
+	log := s.store.Load().LogSizes()
+	claim.Bytes = log.Stored + claim.Segments
+	claim.Saved = log.Saved() + max(s.PlainBytes()-s.Bytes(), 0)
+	if claim.Saved > 0 && len(backlogs) > 0 {
+		claim.SavedInBacklogs = s.savedIn(backlogs, log.Saved())
+	}
 	if at.rootAway {
 		_, clean, _ := s.d.Config().Retention.DiskLevels()
 		claim.Overflow = max(-roomBelow(at.root, clean), 0)
@@ -124,6 +129,21 @@ func (s *Segments) claim(round *retention.Round, at *place, backlogs []diskshare
 		claim.Indexes += derived
 	}
 	return claim
+}
+
+// savedIn returns the most that compression can have saved in some backlogs. Segments show that for each queue. The log
+// has saved some bytes in all, but in which messages is not known.
+func (s *Segments) savedIn(backlogs []diskshare.Backlog, inLog int64) int64 {
+	var wanted, plain, stored int64
+	for _, b := range backlogs {
+		wanted += b.Firm + b.Optional + b.Spare
+	}
+	for _, g := range s.shelf.all() {
+		n := s.neededOf(g)
+		plain += n.plain
+		stored += n.bytes
+	}
+	return min(min(max(plain-stored, 0), wanted)+min(max(wanted-plain, 0), inLog), wanted)
 }
 
 // relocate brings segments from another disk to that of the log, as far as they fit there.

@@ -94,7 +94,7 @@ func (p *plan) isUrgent(v *diskshare.Verdict) bool {
 // lackForMoves returns by how many bytes the disk would get too full while the wanted messages leave the log, or 0.
 func (p *plan) lackForMoves() int64 {
 	begin, end := p.st.LogRange()
-	growth := p.sizes.Growth(begin, end, p.s.fileBytes)
+	growth := p.sizes.Growth(begin, end, p.s.fileBytes, p.st.LogFileBytes)
 	return min(growth, max(growth-p.s.rounds.headroom, 0))
 }
 
@@ -110,7 +110,7 @@ func (p *plan) fitSizeLimit(limit int64) {
 // exceeds reports whether the store is larger than a value of fileReservedBytes.
 func (s *Segments) exceeds(round *retention.Round, limit int64) bool {
 	log, derived := round.LogBytes()
-	return limit > 0 && log+derived+s.Bytes() > limit
+	return limit > 0 && log+derived+s.PlainBytes() > limit
 }
 
 // beginMove finds out where each queue leaves the log file that ends at a physical offset.
@@ -138,9 +138,14 @@ func (p *plan) fitMove() error {
 		return nil // The move itself will show it.
 	}
 	room := max(roomBelow(at.target, movePercent), 0)
+	// The copy of a compressed file is compressed too. If it does not fit after all, the move itself will show it.
+	if begin, _ := p.st.LogRange(); p.s.compresses(0) && p.st.LogFileBytes(begin) <= room {
+		return nil
+	}
 	cfg := &p.s.d.Config().Retention
 	_, clean, _ := cfg.DiskLevels()
-	pressed := retention.UsedPercent(&at.log) > clean || p.round.ReplicasFull || p.s.exceeds(p.round, cfg.ReservedBytes)
+	diskFull := retention.UsedPercent(&at.log) > clean && !p.round.Compressing
+	pressed := diskFull || p.round.ReplicasFull || p.s.exceeds(p.round, cfg.ReservedBytes)
 	if missing := p.sizes.ToCopy() - room; missing > 0 && pressed && cfg.CleanForcibly && !p.s.keepsDeleted() {
 		p.sizes.MakeRoom(missing)
 	}

@@ -25,16 +25,17 @@ const (
 // shortage returns how many bytes this broker must free, so that it neither removes unexpired messages nor refuses sends.
 // limit is a value of fileReservedBytes.
 func (s *Segments) shortage(round *retention.Round, rules DiskRules, limit int64) (bytes int64) {
-	// count adds a limit that is exceeded by some bytes, which are negative until it is reached.
-	count := func(beyond, margin int64) {
+	// count adds a limit that is exceeded by some bytes, which are negative until it is reached. plain is true
+	// if these are uncompressed bytes.
+	count := func(beyond, margin int64, plain bool) {
 		if beyond <= 0 && beyond+margin > 0 { // There is still time to rewrite the segments of what was given up before.
-			beyond -= s.waste()
+			beyond -= s.waste(plain)
 		}
 		bytes = max(bytes, beyond+margin)
 	}
 	if limit > 0 {
 		log, derived := round.LogBytes()
-		count(log+derived+s.Bytes()-limit, s.fileBytes)
+		count(log+derived+s.PlainBytes()-limit, s.fileBytes, true)
 	}
 	at, err := s.place()
 	if err != nil {
@@ -50,7 +51,7 @@ func (s *Segments) shortage(round *retention.Round, rules DiskRules, limit int64
 		level = rules.RefusePercent
 	}
 	if beyond := -roomBelow(at.log, level); beyond < own {
-		count(beyond, at.log.Usable()/100*staleMargin)
+		count(beyond, at.log.Usable()/100*staleMargin, false)
 	}
 	return bytes
 }
@@ -61,11 +62,14 @@ func (s *Segments) presentShortage(round *retention.Round) int64 {
 	return s.shortage(round, RulesOf(cfg), cfg.ReservedBytes)
 }
 
-// waste returns the size of the messages in segments that no range needs.
-func (s *Segments) waste() (bytes int64) {
+// waste returns the size of the messages in segments that no range needs: on disk, or uncompressed if plain is true.
+func (s *Segments) waste(plain bool) (bytes int64) {
 	for _, g := range s.shelf.all() {
 		n := s.neededOf(g)
 		bytes += n.all - n.bytes
+		if plain {
+			bytes += (g.plainSize - g.size) - (n.plain - n.bytes)
+		}
 	}
 	return bytes
 }

@@ -154,6 +154,9 @@ func (s *Segments) judge(round *retention.Round, backlogs []diskshare.Backlog) *
 	disk := s.smallestDisk(round, at.log, all.Bytes)
 	s.rounds.headroom = int64(float64(roomBelow(disk, clean)) * float64(claim.Bytes) / float64(max(all.Bytes, 1)))
 	v := diskshare.Judge(claims, disk, refuse, s.rounds.crowded)
+	if round.Compressing {
+		v.Postpone(s.rounds.crowded)
+	}
 	s.rounds.crowded = len(v.Refused) > 0
 	// Where messages cannot move, a refusal of single topics would not help the others.
 	if s.rounds.crowded && !(s.leads.Load() && cfg.Retention.HoldUnread && s.MayMove(true)) {

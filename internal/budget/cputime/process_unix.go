@@ -3,15 +3,15 @@
 
 //go:build unix
 
-package usage
+package cputime
 
 import (
 	"syscall"
 	"time"
 )
 
-// cpuTime returns the processor time that this process has used.
-func cpuTime() (used time.Duration, ok bool) {
+// Process returns the processor time that this process has used.
+func Process() (used time.Duration, ok bool) {
 	var r syscall.Rusage
 	err := syscall.Getrusage(syscall.RUSAGE_SELF, &r)
 	return time.Duration(r.Utime.Nano() + r.Stime.Nano()), err == nil
