@@ -170,6 +170,7 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 			Version: d.Version,
 
 			Holds:      b.holds,
+			Segments:   b.tier.Segments,
 			Lost:       b.lost,
 			Provenance: b.provenance,
 			Faults: &faults.Finder{

@@ -55,6 +55,8 @@ type nodeLine struct {
 	LowestFormat int `json:"lowestDataFormat,omitempty"`
 	// FinishedFormat is the highest data format that the broker may write. It is below Format until the upgrade is finished.
 	FinishedFormat int `json:"finishedDataFormat,omitempty"`
+	// Compression is nil if the broker does not report what it saves.
+	Compression *clusteradmin.Savings `json:"compression,omitempty"`
 	// Access is the mode of access control: on, log or off.
 	Access string `json:"accessControl,omitempty"`
 	// Impaired is set if the server of the broker runs, but works much worse than the others.
@@ -245,6 +247,7 @@ func nodeLineOf(n *clusteradmin.NodeInfo, masters map[string]*clusteradmin.NodeI
 	line.DiskUsed, line.Oldest, line.Started = n.Number("commitLogDiskRatio"), render.Moment(n.Number("earliestMessageTimeStamp")), render.Moment(n.Number("bootTimestamp"))
 	line.Format, line.StoredFormat = formatsOf(n)
 	line.FinishedFormat = int(n.Number(protocol.FinishedFormatKey))
+	line.Compression = n.Savings()
 	line.Access = n.Table[protocol.AccessControlKey]
 	line.LogBytes = int64(n.Number("commitLogMaxOffset") - n.Number("commitLogMinOffset"))
 	if m := masters[n.Name]; n.ID != protocol.MasterID && m != nil && m.Table != nil {
@@ -285,6 +288,23 @@ func formatsLine(infos []clusteradmin.NodeInfo) (lowest int, line string) {
 		line = fmt.Sprintf("only %d is understood by %s", lowest, strings.Join(byFormat[lowest], ", "))
 	}
 	return lowest, fmt.Sprintf("Data format:  %d in use; %s\n", inUse, line)
+}
+
+// savingsLine returns the line about what compression saves at the brokers that report it, or "" if nothing is compressed.
+func savingsLine(infos []clusteradmin.NodeInfo) string {
+	var sum clusteradmin.Savings
+	for i := range infos {
+		if s := infos[i].Savings(); s != nil {
+			sum.PlainBytes += s.PlainBytes
+			sum.SavedBytes += s.SavedBytes
+			sum.LogFiles += s.LogFiles
+		}
+	}
+	if sum.SavedBytes == 0 && sum.LogFiles == 0 {
+		return ""
+	}
+	return fmt.Sprintf("Compression:  saves %s of %s (%.0f%%); %s\n", textvalue.FormatBytes(sum.SavedBytes),
+		textvalue.FormatBytes(sum.PlainBytes), 100*sum.Ratio(), render.Counted(sum.LogFiles, "compressed log file"))
 }
 
 func printNodes(cmd *cobra.Command, format, head string, facts *findings.Facts, inSync map[string]bool) error {
@@ -350,7 +370,7 @@ func printNodes(cmd *cobra.Command, format, head string, facts *findings.Facts, 
 	if format == "json" {
 		return nil
 	}
-	if _, err := render.Fprintln(cmd.OutOrStdout(), render.Lines(head+formats)); err != nil {
+	if _, err := render.Fprintln(cmd.OutOrStdout(), render.Lines(head+formats+savingsLine(infos))); err != nil {
 		return err
 	}
 	return rows.Print(cmd.OutOrStdout())

@@ -56,6 +56,23 @@ func TestLeaderIsElectedDuringDescribe(t *testing.T) {
 	}
 }
 
+func TestSavingsLine(t *testing.T) {
+	t.Parallel()
+	saving := func(saved, files string) clusteradmin.NodeInfo {
+		return clusteradmin.NodeInfo{Table: map[string]string{
+			protocol.PlainBytesKey: "4096", protocol.SavedBytesKey: saved, protocol.CompressedFilesKey: files,
+		}}
+	}
+	older := clusteradmin.NodeInfo{Table: map[string]string{"commitLogMaxOffset": "4096"}}
+	if line := savingsLine([]clusteradmin.NodeInfo{older, saving("0", "0"), {}}); line != "" || nodeLineOf(&older, nil).Compression != nil {
+		t.Errorf("without compressed files, the line is %q", line)
+	}
+	const want = "Compression:  saves 4.0 KiB of 8.0 KiB (50%); 3 compressed log files\n"
+	if line := savingsLine([]clusteradmin.NodeInfo{saving("3072", "2"), older, saving("1024", "1")}); line != want {
+		t.Errorf("got %q, want %q", line, want)
+	}
+}
+
 func TestFormatsLine(t *testing.T) {
 	t.Parallel()
 	node := func(addr string, table map[string]string) (n clusteradmin.NodeInfo) {

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/archive"
@@ -97,6 +99,11 @@ func TestBackupOfCompressedSegments(t *testing.T) {
 		r.set(compressAtOnce)
 		r.until("the segment is compressed", func() bool { return r.Probe().Tier.Segments.Status().RewrittenBytes > 0 })
 		r.hasCompressedSegments(true)
+		infos, err := clusteradmin.ExtendedNodeInfos(t.Context(), b.connect(), admin.Target{Cluster: "moving"})
+		r.noError(err)
+		if s := infos[0].Savings(); s == nil || s.SavedBytes < 45*partMessageBytes || s.Ratio() >= 1 {
+			t.Errorf("the broker reports the savings %+v", s)
+		}
 		compressed, _ := b.create()
 		b.allAreIntact(plain, compressed)
 		q.isWhole(startWith(t, b.restore(plain)))

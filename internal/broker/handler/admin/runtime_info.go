@@ -25,6 +25,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/table/stats"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/hold"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/lost"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/retain"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/tier"
 	"github.com/goddard-mq/goddard/internal/broker/view/faults"
 	"github.com/goddard-mq/goddard/internal/budget"
@@ -59,6 +60,7 @@ type RuntimeHandler struct {
 
 	Faults     *faults.Finder
 	Holds      *hold.Service
+	Segments   *retain.Segments
 	Lost       *lost.Ledger
 	Provenance *provenance.Keeper
 
@@ -103,6 +105,7 @@ func (h *RuntimeHandler) Serve(x *remoting.Exchange) (*remoting.Command, error) 
 		h.topicRates(t)
 		addTierStatus(t, h.Tier)
 		diskLevels(t, cfg)
+		h.savings(t)
 		t.text(usage.Key, usage.Encode(h.Memory))
 		usage.ReportProcess(t.number)
 		t.text(protocol.GoddardVersionKey, h.Version)
@@ -303,6 +306,14 @@ func diskLevels(t table, cfg *brokerconfig.Config) {
 	expired, clean, refuse := cfg.Store.Retention.DiskLevels()
 	t.number(protocol.DiskWarningKey, int64(min(expired, clean, refuse)))
 	t.number(protocol.DiskCriticalKey, int64(min(clean, refuse)))
+}
+
+// savings adds what compression saves in the log and the segments.
+func (h *RuntimeHandler) savings(t table) {
+	log, segments := h.Store.LogSizes(), h.Segments.Status()
+	t.number(protocol.PlainBytesKey, log.Plain+segments.PlainBytes)
+	t.number(protocol.SavedBytesKey, log.Saved()+segments.SavedBytes())
+	t.number(protocol.CompressedFilesKey, int64(log.Compressed))
 }
 
 // waiting adds the queue lengths of the pools, with the names of RocketMQ's thread pools.

@@ -192,6 +192,9 @@ type Status struct {
 	DamagedBlocks, IncompleteQueues int64
 }
 
+// SavedBytes returns how many bytes compression saves.
+func (s *Status) SavedBytes() int64 { return max(s.PlainBytes-s.Bytes, 0) }
+
 // Status returns the present numbers. It does not block.
 func (s *Segments) Status() Status {
 	return Status{

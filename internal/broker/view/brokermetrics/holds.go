@@ -44,7 +44,8 @@ func (src *Sources) holdMetrics(limit *seriesLimit) prometheus.Collector {
 func (src *Sources) segmentMetrics() prometheus.Collector {
 	s := &scraped{}
 	files := s.describe("goddard_broker_segment_files", "Number of segments, the files with wanted messages that have outlived the log.")
-	bytes := s.describe("goddard_broker_segment_bytes", "Size of all segments.")
+	bytes := s.describe("goddard_broker_segment_bytes", "Size of all segments on disk.")
+	saved := s.describe("goddard_broker_segment_saved_bytes", "Disk space that the compression of segments saves.")
 	written := s.describe("goddard_broker_segment_written_bytes_total",
 		"Bytes written to segments, by source: log (moved), segment (rewritten) or broker (fetched).", "source")
 	damaged := s.describe("goddard_broker_segment_damaged_blocks_total", "Blocks of segments that could not be read.")
@@ -55,6 +56,7 @@ func (src *Sources) segmentMetrics() prometheus.Collector {
 		status := src.Tier.Segments.Status()
 		out <- gaugeOf(files, status.Files)
 		out <- gaugeOf(bytes, status.Bytes)
+		out <- gaugeOf(saved, status.SavedBytes())
 		out <- counterOf(written, status.MovedBytes, "log")
 		out <- counterOf(written, status.RewrittenBytes, "segment")
 		out <- counterOf(written, status.FetchedBytes, "broker")

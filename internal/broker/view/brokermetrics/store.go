@@ -26,7 +26,7 @@ var storeMetrics = []struct {
 	},
 	{
 		storeDesc("goddard_store_log_bytes",
-			"Size of the commit log."),
+			"Size of the commit log without compression."),
 		prometheus.GaugeValue,
 		func(i *store.Info) float64 { return float64(i.LogMax - i.LogMin) },
 	},
@@ -134,7 +134,9 @@ func storageDesc(name, help string) *prometheus.Desc {
 var (
 	diskFull = storeDesc("goddard_store_disk_full_seconds", "Time until messages are refused because the disk is full, "+
 		"if its usage increases as in the last hour. Absent if it does not increase.")
-	appendTime = storeDesc("goddard_store_append_seconds",
+	logSaved        = storeDesc("goddard_store_log_saved_bytes", "Disk space that the compression of the commit log saves.")
+	compressedFiles = storeDesc("goddard_store_log_compressed_files", "Number of compressed files in the commit log.")
+	appendTime      = storeDesc("goddard_store_append_seconds",
 		"Histogram of the time from appending a message until it is flushed and replicated as the"+
 			" settings require.")
 	syncTime = storeDesc("goddard_store_fsync_seconds", "Histogram of the durations of fsync calls for the commit log.")
@@ -148,6 +150,8 @@ func (c storeCollector) Describe(out chan<- *prometheus.Desc) {
 		out <- m.desc
 	}
 	out <- diskFull
+	out <- logSaved
+	out <- compressedFiles
 	out <- appendTime
 	out <- syncTime
 }
@@ -161,6 +165,9 @@ func (c storeCollector) Collect(out chan<- prometheus.Metric) {
 	if info.DiskFullIn >= 0 {
 		out <- prometheus.MustNewConstMetric(diskFull, prometheus.GaugeValue, info.DiskFullIn.Seconds())
 	}
+	sizes := c.s.LogSizes()
+	out <- gaugeOf(logSaved, sizes.Saved())
+	out <- gaugeOf(compressedFiles, int64(sizes.Compressed))
 	appends, syncs := c.s.Durations()
 	out <- promhistogram.Metric(appends.Counts, appends.Bounds, float64(time.Second), appendTime)
 	out <- promhistogram.Metric(syncs.Counts, syncs.Bounds, float64(time.Second), syncTime)

@@ -49,6 +49,8 @@ type brokerRow struct {
 	Slow     float64    `json:"putLatency99Ms" doc:"99th percentile of the time to store a message, in milliseconds"`
 	Refused  int64      `json:"refusedMessages" doc:"number of messages that the broker has refused since it started"`
 	Tier     *tierState `json:"tieredStore,omitempty" doc:"state of the tiered storage; absent if the broker has no tiered storage"`
+
+	Savings *clusteradmin.Savings `json:"compression,omitempty" doc:"what compression saves on the broker's disk; absent if the broker does not report it"`
 }
 
 // Title returns the name of the process.
@@ -113,6 +115,7 @@ func brokerRowOf(c *api.Call, n *clusteradmin.NodeInfo) brokerRow {
 		Capacity: strings.Trim(n.Table["commitLogDirCapacity"], "."), Slow: n.Number("putLatency99"), Refused: int64(n.Number("putMessageFailedTimes")), Replicas: []replica{},
 	}
 	row.Tier = tierStateOf(n)
+	row.Savings = n.Savings()
 	if ms := int64(n.Number("bootTimestamp")); ms > 0 {
 		row.Started = time.UnixMilli(ms)
 	}
