@@ -44,14 +44,13 @@ func TestKillUnderMixedLoad(t *testing.T) {
 		"mappedFileSizeCommitLog=131072", "mappedFileSizeConsumeQueue=400", "maxIndexNum=3000", "maxHashSlotNum=500", "checkpointBytes=65536",
 	}
 	for _, row := range []struct {
-		name   string
+		killRow
 		queues int32
-		set    []string
 	}{
-		{"SYNC_FLUSH", 4, nil},
-		{"ASYNC_FLUSH, small files", 4, append([]string{"flushDiskType=ASYNC_FLUSH"}, small...)},
-		{"SYNC_FLUSH, small files", 4, small},
-		{"ASYNC_FLUSH, 1000 queues", 1000, append([]string{"flushDiskType=ASYNC_FLUSH", "checkpointBytes=1048576"}, small[1:4]...)},
+		{killRow{"SYNC_FLUSH", nil}, 4},
+		{killRow{"ASYNC_FLUSH, small files", append([]string{"flushDiskType=ASYNC_FLUSH"}, small...)}, 4},
+		{killRow{"SYNC_FLUSH, small files", small}.compressed(), 4},
+		{killRow{"ASYNC_FLUSH, 1000 queues", append([]string{"flushDiskType=ASYNC_FLUSH", "checkpointBytes=1048576"}, small[1:4]...)}, 1000},
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			t.Parallel()
@@ -75,6 +74,7 @@ func TestKillUnderMixedLoad(t *testing.T) {
 					return
 				}
 			}
+			s.checkCompressed(row.killRow)
 			m.checkAll(t, dial(t, s.broker))
 			m.checkLate(t, dial(t, s.broker))
 			t.Logf("%d acknowledged, %d attempted, %d delayed, %d sent back", m.total(), len(m.attempted), len(m.later), len(m.back))

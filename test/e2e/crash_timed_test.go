@@ -24,14 +24,11 @@ import (
 func TestKillWithTimedMessages(t *testing.T) {
 	t.Parallel()
 	const queues = 4
-	for _, row := range []struct {
-		name string
-		set  []string
-	}{
+	for _, row := range withCompressed([]killRow{
 		{"SYNC_FLUSH", nil},
 		{"ASYNC_FLUSH, small files", []string{"flushDiskType=ASYNC_FLUSH", "mappedFileSizeCommitLog=131072", "mappedFileSizeConsumeQueue=400",
 			"mappedFileSizeTimerLog=5200", "maxIndexNum=3000", "maxHashSlotNum=500", "checkpointBytes=65536"}},
-	} {
+	}) {
 		t.Run(row.name, func(t *testing.T) {
 			t.Parallel()
 			s := start(t, setup{set: row.set})
@@ -58,6 +55,7 @@ func TestKillWithTimedMessages(t *testing.T) {
 				w.decode(w.must(protocol.ListTimers, protocol.ListTimersHeader{Max: 1}, nil), &list)
 				return list.Total == 0
 			})
+			s.checkCompressed(row)
 			if repeats := l.check(t, w, queues, kills); repeats > l.acked/4 { // usually 10 per kill; without saved progress, most of them
 				t.Errorf("%d messages were delivered twice", repeats)
 			}

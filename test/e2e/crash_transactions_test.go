@@ -30,14 +30,11 @@ const (
 // check, or decide, in the opposite way must not change it.
 func TestKillDuringTransactions(t *testing.T) {
 	t.Parallel()
-	for _, row := range []struct {
-		name string
-		set  []string
-	}{
+	for _, row := range withCompressed([]killRow{
 		{"SYNC_FLUSH", nil},
 		{"ASYNC_FLUSH, small files", []string{"flushDiskType=ASYNC_FLUSH", "mappedFileSizeCommitLog=131072", "mappedFileSizeConsumeQueue=400",
 			"maxIndexNum=3000", "maxHashSlotNum=500", "checkpointBytes=65536"}},
-	} {
+	}) {
 		t.Run(row.name, func(t *testing.T) {
 			t.Parallel()
 			s := start(t, setup{set: append([]string{"transactionTimeOut=100", "transactionCheckInterval=100", "transactionCheckMax=1000000"}, row.set...)})
@@ -61,6 +58,7 @@ func TestKillDuringTransactions(t *testing.T) {
 				}
 			}
 			l.settle(s.broker)
+			s.checkCompressed(row)
 			l.check(dial(t, s.broker))
 		})
 	}

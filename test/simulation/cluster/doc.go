@@ -50,7 +50,7 @@
 //   - In three racks, 15 s after a link between two servers has gone bad, sends succeed through each server that passes
 //     /servingz, there is such a server, and 'goddard status' names the link. The check is in service_links_test.go.
 //   - With three replicas, a flipped bit in any file of one server changes nothing for clients. The check is in
-//     fault_flip_test.go.
+//     fault_flip_test.go. That includes compressed files, which the feature compressed turns on.
 //   - After the repair, 'goddard status' needs no person, and no story of a message claims a success that has not
 //     happened. The checks are in judge_test.go. Losses and stranded messages have findings (scenario_judge_test.go).
 //   - A new master knows the clients of the old one. The check is in known_clients_test.go.

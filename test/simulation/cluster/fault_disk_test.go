@@ -93,7 +93,11 @@ func (s *server) anyFile(rng *rand.Rand) string { return pickFile(rng, filesBelo
 func pickFile(rng *rand.Rand, names []string) string {
 	byKind := map[string][]string{}
 	for _, name := range names {
-		kind, _, _ := strings.Cut(strings.TrimRight(name, "0123456789"), "consumequeue")
+		plain, compressed := strings.CutSuffix(name, compressedSuffix)
+		kind, _, _ := strings.Cut(strings.TrimRight(plain, "0123456789"), "consumequeue")
+		if compressed {
+			kind += compressedSuffix
+		}
 		byKind[kind] = append(byKind[kind], name)
 	}
 	return pick(rng, byKind[pick(rng, slices.Sorted(maps.Keys(byKind)))])

@@ -8,7 +8,6 @@ package cluster
 import (
 	"fmt"
 	"math/rand/v2"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -60,8 +59,7 @@ func (w *world) followersOfFirstGroup() []protocol.PlacedReplica {
 // isShort looks at the disk of a replica. The caller must keep faults away.
 func (w *world) isShort(r protocol.PlacedReplica) bool {
 	return !slices.ContainsFunc(w.servers(), func(s *server) bool {
-		_, err := s.Disk.Stat(filepath.Join(dataDir, "store", "commitlog", "00000000000000000000"))
-		return s.addr() == r.Server && err == nil
+		return s.addr() == r.Server && s.hasFirstLogFile()
 	})
 }
 

@@ -42,9 +42,10 @@ type server struct {
 	budgets  []*budget.Budget // of all of its processes
 
 	// Of the last process.
-	cancel  func()
-	exited  chan struct{}
-	sockets atomic.Pointer[virtual.Process] // Machine.Process for the goroutines of clients; only set with http-consumers
+	compresses atomic.Bool // is true if it compresses its files at once
+	cancel     func()
+	exited     chan struct{}
+	sockets    atomic.Pointer[virtual.Process] // Machine.Process for the goroutines of clients; only set with http-consumers
 }
 
 // addServer returns a further machine with an empty disk. Its process is not started.

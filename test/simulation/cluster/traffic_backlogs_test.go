@@ -70,8 +70,8 @@ func movingBacklogs(w *world, _ *rand.Rand) {
 	w.pauseLastClient(35 * time.Second)
 
 	filler := w.createTopic(topic{name: "filler"})
-	w.produce("filler", pace/2/time.Duration(w.shape.groups), func(ctx context.Context, p *client.Producer, _ *rand.Rand) error {
-		return errOf(p.Send(ctx, &client.Message{Topic: filler.name, Body: make([]byte, 12000)}))
+	w.produce("filler", pace/2/time.Duration(w.shape.groups), func(ctx context.Context, p *client.Producer, rng *rand.Rand) error {
+		return errOf(p.Send(ctx, &client.Message{Topic: filler.name, Body: w.fillerBody(rng, 12000)}))
 	}, client.CompressOver(1<<20))
 	w.model.locked(func() { delete(w.model.topics, filler.name) })
 }
