@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
@@ -97,7 +98,7 @@ func TestBackupOfCompressedSegments(t *testing.T) {
 		r.outliveLog()
 		plain, _ := b.create()
 		r.set(compressAtOnce)
-		r.until("the segment is compressed", func() bool { return r.Probe().Tier.Segments.Status().RewrittenBytes > 0 })
+		time.Sleep(3 * time.Minute) // The broker keeps the files of a backup for a while.
 		r.hasCompressedSegments(true)
 		infos, err := clusteradmin.ExtendedNodeInfos(t.Context(), b.connect(), admin.Target{Cluster: "moving"})
 		r.noError(err)
