@@ -236,7 +236,7 @@ func TestCompactedTopicKeepsOlderReleasesOut(t *testing.T) {
 
 func TestFullDiskLosesNoLastValue(t *testing.T) {
 	t.Parallel()
-	cfg := testConfig(t, smallTieredFiles)
+	cfg := testConfig(t, smallTieredFiles, neverCompress)
 	r := startWith(t, cfg, func(d *broker.Deps) { d.FS = usedDisk{vfs.OS, cfg.Store.Root} })
 	blocker := filepath.Join(cfg.Store.Root, "compacted")
 	r.noError(os.WriteFile(blocker, nil, 0o600))

@@ -75,6 +75,9 @@ func compressAfter(age time.Duration) func(*broker.Config) {
 	return func(c *broker.Config) { c.Store.CompressAfter = age }
 }
 
+// neverCompress is for tests whose fake disks count log files.
+func neverCompress(c *broker.Config) { c.Store.CompressAfter = -time.Second }
+
 func (r *running) setCompressAfter(value string) { r.configure("compressLogAfter", value) }
 
 func TestLogFilesAreCompressedByAgeAndUnpackedAgain(t *testing.T) {

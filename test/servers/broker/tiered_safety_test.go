@@ -242,7 +242,7 @@ func testTopicThatIsNoLongerTieredFreesTheDisk(t *testing.T) {
 	tiers, g := newTieredStore(t), &replicaGroup{testController: startController(t), topic: "T"}
 	tiers.disturb(func(context.Context, string, string) error { return errors.New("the service is down") })
 	for range 2 {
-		cfg := testConfig(t, smallTieredFiles)
+		cfg := testConfig(t, smallTieredFiles, neverCompress)
 		g.replicas = append(g.replicas, startReplica(t, g.testController, cfg, tiers.use, func(d *broker.Deps) { d.FS = usedDisk{vfs.OS, cfg.Store.Root} }))
 	}
 	r := g.leadTiered()

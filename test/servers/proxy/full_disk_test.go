@@ -74,6 +74,7 @@ func TestBacklogRefusesOnlyItsTopicAndAtOnce(t *testing.T) {
 			c.Store.LogFileBytes = 64 << 10
 			c.Store.Files.AheadBytes = 4096
 			c.Store.Index.Enable = false
+			c.Store.CompressAfter = -time.Second // The bodies would shrink to nothing.
 			c.Store.Retention.HoldUnread = true
 			c.Store.Retention.Interval = time.Second
 			c.Store.Retention.LogPause = 0
