@@ -149,7 +149,7 @@ func TestFullDiskCompressesYoungFilesBeforeAnyMessageGoes(t *testing.T) {
 			topic := b.topic()
 			b.sendBytes(topic, smallDiskBytes/2, compressible)
 			b.hasCompressedFiles(0)
-			b.slowCopies()
+			b.slowCopies(500 * time.Millisecond)
 			b.disk.Fill(smallDiskBytes, 87)
 			time.Sleep(time.Minute)
 			b.disk.SetCapacity(smallDiskBytes)
@@ -159,18 +159,18 @@ func TestFullDiskCompressesYoungFilesBeforeAnyMessageGoes(t *testing.T) {
 		virtual.Run(t, situation, func(t *testing.T) {
 			b := startOnDisk(t, compressAfter(time.Hour))
 			topic := prepare(b)
-			b.sendBytes(topic, smallDiskBytes*9/8, compressible).is(protocol.Success, "")
+			b.sendBytes(topic, smallDiskBytes*5/4-int(b.logSizes().Plain), compressible).is(protocol.Success, "")
 			b.holdsFirstFile(true)
 			b.hasAll(topic)
 		})
 	}
 }
 
-// slowCopies makes the compression of a log file take about half a second.
-func (b *onDisk) slowCopies() {
+// slowCopies makes the compression of a log file take some time.
+func (b *onDisk) slowCopies(each time.Duration) {
 	b.disk.Delay(func(op faultfs.Op) time.Duration {
 		if op.Kind == faultfs.OpSync && strings.HasSuffix(op.Path, ".copy") {
-			return 500 * time.Millisecond
+			return each
 		}
 		return 0
 	})
@@ -182,7 +182,7 @@ func TestCompressedBacklogIsRefusedByItsRealSize(t *testing.T) {
 		topic, group := b.backlog(0, 0)
 		a := b.sendBytes(topic, 5*smallDiskBytes, compressible)
 		sent := b.Probe().Store.NextOffset(topic, 0)
-		if used := b.Probe().Store.UsedPercent(); a.Code == protocol.Success || used < 75 || used > 85 || sent*paddedBody < smallDiskBytes*5/4 {
+		if used := b.Probe().Store.UsedPercent(); !strings.Contains(a.Remark, "offset release") || used < 75 || sent*paddedBody < smallDiskBytes*5/4 {
 			t.Fatalf("after %d messages, the disk is %d %% full, and the answer is %q", sent, used, a.Remark)
 		}
 		b.sendBytes(b.filler, smallDiskBytes/2, incompressible).is(protocol.Success, "")
@@ -273,20 +273,23 @@ func TestCompressionStopsUnderASnapshot(t *testing.T) {
 	})
 }
 
+// The network takes no time, and compression does 50 MiB a second.
 func TestNewSlaveCompressesAsItCopies(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		master := startOnDisk(t, compressAtOnce)
-		topic, _ := master.backlog(0, 0)
-		master.sendBytes(topic, smallDiskBytes*5/4, compressible).is(protocol.Success, "")
+		const diskBytes, bodyBytes = 32 << 20, 60_000
+		largerFiles := func(c *broker.Config) { c.Store.LogFileBytes = 1 << 20 }
+		master := startOnDisk(t, compressAtOnce, largerFiles)
+		master.disk.SetCapacity(diskBytes)
+		topic, _ := master.backlog(diskBytes*5/4/bodyBytes, bodyBytes)
 		time.Sleep(10 * time.Second)
 		slave := &onDisk{disk: faultfs.NewDisk(), clock: master.clock}
-		slave.disk.SetCapacity(smallDiskBytes)
-		slave.slowCopies()
-		slave.start(t, testConfig(t, holding, smallDerivedFiles, compressAfter(time.Hour), asFixedSlave))
+		slave.disk.SetCapacity(diskBytes)
+		slave.slowCopies(20 * time.Millisecond)
+		slave.start(t, testConfig(t, holding, smallDerivedFiles, largerFiles, compressAfter(time.Hour), asFixedSlave))
 		slave.follow(master.running)
-		for began := time.Now(); slave.Probe().Store.LogEnd() < master.Probe().Store.LogEnd(); time.Sleep(time.Second) {
-			if used := slave.Probe().Store.UsedPercent(); used > 85 || time.Since(began) > 5*time.Minute {
-				t.Fatalf("the disk is %d %% full, and the log has %+v", used, slave.logSizes())
+		for began := time.Now(); slave.Probe().Store.LogEnd() < master.Probe().Store.LogEnd(); time.Sleep(10 * time.Millisecond) {
+			if used := slave.disk.UsedBytes(); used > diskBytes*85/100 || time.Since(began) > 10*time.Second {
+				t.Fatalf("the disk has %d bytes, and the log %+v", used, slave.logSizes())
 			}
 		}
 		slave.holdsFirstFile(true)

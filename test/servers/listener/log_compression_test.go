@@ -23,8 +23,8 @@ import (
 // The disk of a server holds 32 plain log files, and the log has 48. Its compression is much slower than the network.
 func TestCopyOfACompressedLogFitsAnEqualDisk(t *testing.T) {
 	t.Parallel()
-	const diskBytes, fileBytes = 8 << 20, 256 << 10
-	server := strings.Fields(fmt.Sprint("server --console=false --set brokerName=broker-a --set maxHashSlotNum=100 --set maxIndexNum=1000 ",
+	const diskBytes, fileBytes = 32 << 20, 1 << 20
+	server := strings.Fields(fmt.Sprint("server --console=false --set maxHashSlotNum=100 --set maxIndexNum=1000 ",
 		"--set preallocateBytes=4096 --set maxMessageSize=65536 --set mappedFileSizeCommitLog=", fileBytes, " --listener ", outside))
 	for situation, mirror := range map[string]bool{"a mirror": true, "a replica with a new disk": false} {
 		virtual.Run(t, situation, func(t *testing.T) {
@@ -39,10 +39,10 @@ func TestCopyOfACompressedLogFitsAnEqualDisk(t *testing.T) {
 			master := s.Servers[0]
 			s.behind.Store(master)
 			s.run("topic create orders -q 1")
-			p, err := client.NewProducer(s.options())
+			p, err := client.NewProducer(s.options(), client.CompressOver(fileBytes))
 			check(t, err)
-			for i := range diskBytes * 3 / 2 / 4000 {
-				_, err := p.Send(t.Context(), &client.Message{Topic: "orders", Body: fmt.Appendf(nil, "%-4000d", i)})
+			for i := range diskBytes * 3 / 2 / 60_000 {
+				_, err := p.Send(t.Context(), &client.Message{Topic: "orders", Body: fmt.Appendf(nil, "%-60000d", i)})
 				check(t, err)
 			}
 			check(t, p.Close())
@@ -59,14 +59,14 @@ func TestCopyOfACompressedLogFitsAnEqualDisk(t *testing.T) {
 			m.Disk.SetCapacity(diskBytes)
 			m.Disk.Delay(func(op faultfs.Op) time.Duration {
 				if op.Kind == faultfs.OpSync && strings.HasSuffix(op.Path, ".copy") {
-					return 500 * time.Millisecond
+					return 20 * time.Millisecond
 				}
 				return 0
 			})
 			copier := s.StartOn(m, args...)
 			var peak int64
-			for range 900 {
-				time.Sleep(100 * time.Millisecond)
+			for range 3000 {
+				time.Sleep(20 * time.Millisecond)
 				peak = max(peak, m.Disk.UsedBytes())
 			}
 			files, err := segment.ListLog(m.Disk, filepath.Join(copier.Data, "store", "commitlog"))
