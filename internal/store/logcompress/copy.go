@@ -6,6 +6,7 @@ package logcompress
 // This file keeps a follower from copying an old log faster than it can compress it.
 
 import (
+	"errors"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -22,12 +23,16 @@ const (
 // PaceCopy is called before a replica or a mirror appends records of its master at a physical offset. It blocks for a
 // moment if the records are old, and compression is making room on the disk.
 func (c *Compressor) PaceCopy(offset int64, records []byte) {
-	file := c.files.Start(offset)
+	file := c.files.Start(offset + int64(len(records)))
 	if file == c.copiedFile.Load() && !c.o.Cleaner.CompressionIsBehind() {
 		return
 	}
 	var r message.Record
-	if _, err := message.DecodeRecord(records, &r, false); err != nil {
+	size, err := message.DecodeRecord(records, &r, false)
+	if errors.Is(err, message.ErrBlank) && size < len(records) { // The piece begins with the unused end of a file.
+		_, err = message.DecodeRecord(records[size:], &r, false)
+	}
+	if err != nil {
 		return
 	}
 	c.copiedFile.Store(file)
