@@ -75,7 +75,7 @@ func compressAfter(age time.Duration) func(*broker.Config) {
 	return func(c *broker.Config) { c.Store.CompressAfter = age }
 }
 
-// neverCompress is for tests whose fake disks count log files.
+// neverCompress is for tests whose fake disks do not count bytes.
 func neverCompress(c *broker.Config) { c.Store.CompressAfter = -time.Second }
 
 func (r *running) setCompressAfter(value string) { r.configure("compressLogAfter", value) }

@@ -219,7 +219,7 @@ func TestFileFullOfWaitingMessagesMovesForTheFilesBehindIt(t *testing.T) {
 func TestMessageThatCannotMoveKeepsItsFile(t *testing.T) {
 	t.Parallel()
 	c, disk := newClock(), &fillingFS{FS: vfs.OS}
-	r := startWith(t, testConfig(t, smallLogFiles, smallStore), c.set, func(d *broker.Deps) { d.FS = disk })
+	r := startWith(t, testConfig(t, smallLogFiles, smallStore, neverCompress), c.set, func(d *broker.Deps) { d.FS = disk })
 	topic := r.topic()
 	for range 4 {
 		r.send(topic, strings.Repeat("x", smallLogFile*15/16), props("TIMER_DELAY_SEC=3600"))

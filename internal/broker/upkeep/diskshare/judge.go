@@ -138,16 +138,10 @@ func Judge(claims []Claim, disk vfs.Usage, refusePercent int, refusing bool) Ver
 	v.Limit = limit + max(saved, scale(limit, allSaved, data+away))
 	v.Vacant = max(onDisk-(wanted-saved-away), 0)
 	firm := v.Firm - saved // The firm parts take at least that.
-	room := limit - firm
-	// What a backlog gives up frees less than its size, so the backlogs take several rounds to shrink. Close to a refusal
-	// of all sends there is no time for that.
-	if excess := wanted - saved - limit; excess > 0 && used > full/18*17 {
-		room -= scale(excess, saved, wanted-saved)
-	}
 	smallRoom := disk.Usable() / 100 * smallPercent
 	// Spare messages must not bring the disk near a refusal, so they may get only a fifth of smallRoom.
 	left := full/9*8 - max(other, 0) - (firm - away)
-	v.Shares = divide(backlogs, room, smallRoom, min(max(left, smallRoom/5), smallRoom))
+	v.Shares = divide(backlogs, limit-firm, smallRoom, min(max(left, smallRoom/5), smallRoom))
 	if keepsDeleted {
 		v.SpareCap = Unlimited
 		v.OptionalCap = Unlimited

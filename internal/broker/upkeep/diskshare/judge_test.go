@@ -243,7 +243,7 @@ func TestJudgeOfCompressedBacklogs(t *testing.T) {
 		"one that has really reached it":       {used: 85, saved: 225, backlog: firmOf("a", 300), refused: true},
 		"while compression makes room":         {used: 85, backlog: firmOf("a", 80), postponed: true},
 		"an optional one loses only an excess": {used: 85, saved: 240, backlog: optionalOf("a", 320), cap: 315},
-		"close to a refusal, it loses enough":  {used: 86, saved: 240, backlog: optionalOf("a", 320), cap: 300},
+		"close to a refusal, it loses no more": {used: 89, saved: 240, backlog: optionalOf("a", 320), cap: 315},
 		"it waits for compression":             {used: 86, backlog: optionalOf("a", 80), postponed: true},
 	} {
 		c := claim(row.used, row.backlog)
