@@ -65,6 +65,7 @@ var ownKeys = map[string]string{
 
 	"proxyProtocolTrustedAddresses": "whose PROXY headers are believed",
 
+	"compressLogAfter":       "disks cost money",
 	"replicationCompression": "traffic between zones costs money",
 
 	"haBindAddress": "the replication port has no access control, so it may listen on another network",
