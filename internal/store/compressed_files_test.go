@@ -170,3 +170,25 @@ func TestLogContinuesInATruncatedCompressedFile(t *testing.T) {
 		t.Fatalf("%+v", info)
 	}
 }
+
+func TestErrorNamesBothFormsOfAMissingFile(t *testing.T) {
+	t.Parallel()
+	c, _ := openCompressed(t)
+	path := c.Store.log.Files().Path(c.cfg.LogFileBytes)
+	succeed(t, c.Close())
+	succeed(t, c.disk.Remove(path))
+	if _, err := tryOpen(t, c.cfg, on(c.disk)); err == nil || !strings.Contains(err.Error(), " or "+path+" is missing") {
+		t.Fatal(err)
+	}
+}
+
+func TestStartRefusesAPlainFileWithTheNameOfACompressedOne(t *testing.T) {
+	t.Parallel()
+	c := openCold(t)
+	path := c.Store.log.Files().Path(0)
+	succeed(t, c.Close())
+	succeed(t, c.disk.Rename(path, path+".compressed"))
+	if _, err := tryOpen(t, c.cfg, on(c.disk)); err == nil || !strings.Contains(err.Error(), "rename it to "+path) {
+		t.Fatal(err)
+	}
+}

@@ -6,6 +6,7 @@ package inspect
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/disk/segment"
@@ -86,4 +87,22 @@ func TestOneCompressedFileIsALog(t *testing.T) {
 	if err != nil || end != log.FileSize || end == 0 {
 		t.Fatal(end, err)
 	}
+}
+
+func TestVerifyNamesFilesThatWerePutBackWrongly(t *testing.T) {
+	t.Parallel()
+	dir := writeStore(t)
+	compressed := compressLog(t, dir)
+	plain := strings.TrimSuffix(compressed, ".compressed")
+	fails := func(err error, words string) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := Verify(t.Context(), options(t, dir)); err == nil || !strings.Contains(err.Error(), words) {
+			t.Errorf("got %v, want %q", err, words)
+		}
+	}
+	fails(os.WriteFile(plain, make([]byte, 32<<10), 0o600), plain+" and "+compressed+" are two forms of one log file, but they differ")
+	fails(os.Rename(compressed, plain), "rename it to "+compressed)
 }

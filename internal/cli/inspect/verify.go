@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/disk/segment"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
 )
@@ -171,6 +172,9 @@ func (v *verifier) survey() error {
 func (v *verifier) openLog() (*Log, error) {
 	var all []RunFile
 	for _, dir := range v.o.Store.LogDirs {
+		if err := segment.CheckForms(vfs.OS, dir); err != nil { // All findings would be about the wrong content.
+			return nil, fmt.Errorf("a broker does not start with this log: %w", err)
+		}
 		files, err := listLog(dir)
 		if err != nil {
 			return nil, err

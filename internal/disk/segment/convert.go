@@ -227,6 +227,7 @@ func (c *conversion) commit(size int64) (pinned bool, err error) {
 		target += compressedSuffix
 	}
 	m.converted = true
+	leftover := m.unsettled.Swap(true)
 	if err := c.fs.Rename(c.plain+copySuffix, target); err != nil {
 		return false, err
 	}
@@ -234,6 +235,8 @@ func (c *conversion) commit(size int64) (pinned bool, err error) {
 	err = c.fs.SyncDir(dir)
 	if err == nil && original != target {
 		err = remove(c.fs, original)
+	} else if err == nil && leftover { // An earlier attempt to unpack the file may have left the plain form.
+		err = remove(c.fs, c.plain)
 	}
 	if err != nil && original == c.plain {
 		if _, failed := c.fs.Stat(original); !errors.Is(failed, fs.ErrNotExist) {

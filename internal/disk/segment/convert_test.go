@@ -192,6 +192,7 @@ func TestErrorAtEachStepOfAChangeOfForm(t *testing.T) {
 				l.want[9] = '!'
 				l.check(l.WriteAt(l.want[9:10], logFileSize+9))
 				l.check(l.Datasync(logFileSize))
+				l.verify()
 				l.reopen(l.disk.AfterPowerCut(seed))
 				l.verify()
 			}
@@ -306,15 +307,6 @@ func TestDeletedCompressedFileIsRepairedOnAFullDisk(t *testing.T) {
 		if !l.verify().Compressed {
 			t.Fatal("the replacement is plain")
 		}
-	}
-}
-
-func TestShortPlainFileDoesNotWin(t *testing.T) {
-	t.Parallel()
-	l := newLog(t, true)
-	l.check(vfs.WriteFile(l.disk, l.plainPath(logFileSize), []byte("short")))
-	if _, err := OpenLog(l.handles, logFileSize, 0, logDirs, nil); err == nil || len(l.names()) != 2 {
-		t.Fatal(err, l.names())
 	}
 }
 

@@ -30,9 +30,9 @@
 //  6. Close the original, and unlock the gate. Reads that are under way finish with the original.
 //
 // A start removes N.copy. If it finds both forms, the plain one wins. Nothing was written between steps 3 and 6, so both
-// are equal. After an error, the file has the form that a start would choose, and takes no write until its directory is
-// synced. Writing, removing and opening a file take its gate, so nobody mistakes a change of form for a
-// deletion.
+// are equal. After an error, the file takes no write until its other form is removed and its directory is synced. So two
+// forms that differ are the work of somebody else, and the start is refused: see CheckForms. Writing, removing and
+// opening a file take its gate, so nobody mistakes a change of form for a deletion.
 //
 // A file stays plain if a sample of its blocks, or the whole copy, saves less than a twentieth. That is remembered until
 // the file is written to. After a restart, only the sample is read again. A marker file would lock RocketMQ out.

@@ -177,6 +177,9 @@ func (f *Files) list(i int, dir string, odd map[int64]int64) error {
 	}
 	parse := ParseName
 	if err == nil && f.forms != nil {
+		if err := CheckForms(f.handles.fs, dir); err != nil {
+			return err
+		}
 		parse = ParseLogName
 		entries, err = f.tidy(dir, entries)
 	}

@@ -32,7 +32,7 @@ type form struct {
 	removed bool // is guarded by gate
 	// converted is true once a copy was renamed. After an error, both forms may exist. It is guarded by gate.
 	converted bool
-	// unsettled is true if a power cut may bring the other form back. A write then syncs the directory first.
+	// unsettled is true if the other form may exist after an error, or come back after a power cut. See Files.settle.
 	unsettled atomic.Bool
 
 	// Files.mu guards these fields.
@@ -143,7 +143,7 @@ func (f *Files) change(off int64, use func(h *handle, at int64) error) error {
 	}
 	defer m.leave()
 	if m != nil && m.unsettled.Load() {
-		if err := f.handles.fs.SyncDir(f.dir(f.Start(off))); err != nil {
+		if err := f.settle(f.Start(off)); err != nil {
 			return err
 		}
 		m.unsettled.Store(false)
@@ -164,6 +164,30 @@ func (f *Files) change(off int64, use func(h *handle, at int64) error) error {
 		f.mu.Unlock()
 	}
 	return err
+}
+
+// settle removes the other form of a file for good. It precedes a write, after which the two forms would differ, so that
+// the next start would be refused.
+func (f *Files) settle(start int64) error {
+	own, other := f.path(start), f.plainPath(start)
+	if own == other {
+		other += compressedSuffix
+	}
+	if _, err := f.handles.fs.Stat(own); err != nil { // Otherwise the other form may be the only one.
+		return err
+	}
+	if err := f.handles.fs.SyncDir(f.dir(start)); err != nil { // The name of the own form may not be durable yet.
+		return err
+	}
+	return removeDurably(f.handles.fs, other)
+}
+
+// removeDurably removes a file if it exists, and syncs its directory.
+func removeDurably(fsys vfs.FS, path string) error {
+	if err := remove(fsys, path); err != nil {
+		return err
+	}
+	return fsys.SyncDir(filepath.Dir(path))
 }
 
 // openForm returns the content of a file that was just opened. It closes raw after an error.
@@ -189,6 +213,13 @@ func (d doubted) ReadAt(p []byte, at int64) (int, error) { return d.files.read(d
 // tidy removes what an interrupted change of form has left in a directory of a log, and returns the other entries.
 func (f *Files) tidy(dir string, entries []fs.DirEntry) (rest []fs.DirEntry, err error) {
 	fsys := f.handles.fs
+	if len(entries) == 0 {
+		return nil, nil
+	}
+	// The last process may have been killed after it renamed or removed a form, which a power cut could still undo.
+	if err := fsys.SyncDir(dir); err != nil {
+		return nil, err
+	}
 	for _, e := range entries {
 		stem, isCopy := strings.CutSuffix(e.Name(), copySuffix)
 		_, isLog := ParseName(stem)
@@ -196,8 +227,8 @@ func (f *Files) tidy(dir string, entries []fs.DirEntry) (rest []fs.DirEntry, err
 		switch {
 		case isLog && isCopy:
 			err = fsys.Remove(filepath.Join(dir, e.Name()))
-		case hasPlain:
-			err = f.removeLoser(dir, rest[len(rest)-1])
+		case hasPlain: // CheckForms has found both equal.
+			err = removeDurably(fsys, filepath.Join(dir, e.Name()))
 		default:
 			if _, ok := ParseLogName(e.Name()); ok && !e.IsDir() {
 				rest = append(rest, e)
@@ -208,25 +239,6 @@ func (f *Files) tidy(dir string, entries []fs.DirEntry) (rest []fs.DirEntry, err
 		}
 	}
 	return rest, nil
-}
-
-// removeLoser removes the compressed form of a plain file.
-func (f *Files) removeLoser(dir string, plain fs.DirEntry) error {
-	fsys, path := f.handles.fs, filepath.Join(dir, plain.Name())
-	info, err := plain.Info()
-	if err != nil {
-		return err
-	}
-	if info.Size() != f.size { // No change of form leaves that.
-		return fmt.Errorf("%s has %d bytes instead of %d, and there is also %s: remove the wrong one", path, info.Size(), f.size, path+compressedSuffix)
-	}
-	if err := fsys.SyncDir(dir); err != nil { // The name of the plain file may not be durable yet.
-		return err
-	}
-	if err := fsys.Remove(path + compressedSuffix); err != nil {
-		return err
-	}
-	return fsys.SyncDir(dir)
 }
 
 // compressedForm returns the state of a compressed file that has the given size on disk.
@@ -242,9 +254,7 @@ func (f *Files) compressedForm(path string, bytes int64) (*form, error) {
 	case err == nil && h.Size != f.size:
 		return nil, fmt.Errorf("%s holds %d bytes, configured are %d: the file size of a store must not change", path, h.Size, f.size)
 	default:
-		m := &form{compressed: true, bytes: bytes, created: h.Created}
-		m.unsettled.Store(true) // The last process may have been killed just after it removed the plain form.
-		return m, nil
+		return &form{compressed: true, bytes: bytes, created: h.Created}, nil
 	}
 }
 

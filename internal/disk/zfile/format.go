@@ -62,6 +62,9 @@ func (h Header) encode() []byte {
 	return be.AppendUint32(b, checksum(b))
 }
 
+// HasMagic reports whether the first bytes of a file are those of a compressed file.
+func HasMagic(head []byte) bool { return bytes.HasPrefix(head, []byte(fileMagic)) }
+
 // ReadHeader returns the header of a file. It corrects one flipped bit, and returns ErrHeader for other damage.
 func ReadHeader(raw vfs.File) (Header, error) {
 	h, _, err := readHeader(raw)
@@ -77,7 +80,7 @@ func readHeader(raw vfs.File) (h Header, intact bool, err error) {
 	}
 	fields, sum := b[:headerBytes-4], be.Uint32(b[headerBytes-4:])
 	intact = checksum(fields) == sum
-	if !bitflip.Correct(fields, sum) || !bytes.HasPrefix(b, []byte(fileMagic)) {
+	if !bitflip.Correct(fields, sum) || !HasMagic(b) {
 		return h, false, ErrHeader
 	}
 	if found := be.Uint32(b[4:]); found != version {
