@@ -68,7 +68,15 @@ func (c *LogChecker) Check(from int64, others OtherLogs) (res CheckResult, err e
 	var r message.Record
 	retried := int64(-1)
 	for sc.Pos() < min(from+checkStep, end) {
+		at := sc.Pos()
 		record, err := sc.Next(&r)
+		if fileEnd := c.log.Files().Start(at) + c.log.Files().FileSize(); sc.Pos() >= fileEnd && (err != nil || r.PhysicalOffset != at) {
+			// The scanner has skipped a blank record, which it may have read from memory.
+			blank := binary.BigEndian.AppendUint32(nil, uint32(fileEnd-at))
+			if err := c.compareWithFile(at, binary.BigEndian.AppendUint32(blank, message.MagicBlank), &res); err != nil {
+				return res, err
+			}
+		}
 		switch {
 		case err != nil && sc.Pos() > retried && c.log.InTail(sc.Pos()):
 			// The scanner may have read the file. After a Reset, it reads the memory.
@@ -167,9 +175,13 @@ func (c *LogChecker) compareWithMemory(at int64, res *CheckResult) error {
 		c.checksums.add(at, commitlog.FieldChecksum(record))
 		res.Added++
 	}
-	files := c.log.Files()
+	return c.compareWithFile(at, record, res)
+}
+
+// compareWithFile repairs the file if it does not have a record at a physical offset.
+func (c *LogChecker) compareWithFile(at int64, record []byte, res *CheckResult) error {
 	stored := make([]byte, len(record))
-	_, err = files.ReadAt(stored, at)
+	_, err := c.log.Files().ReadAt(stored, at)
 	switch {
 	case at < c.log.Min(), err == nil && bytes.Equal(stored, record):
 		return nil

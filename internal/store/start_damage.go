@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/store/commitlog"
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
@@ -21,7 +22,10 @@ import (
 
 // losses holds the result of Store.Damage.
 type losses struct {
-	group Group
+	group      Group
+	log        *commitlog.Log
+	checkpoint int64 // is the Dispatched offset of the checkpoint that the start has found
+	skipped    *skippedRecords
 
 	mu    vsync.Mutex
 	first int64 // is the lowest physical offset that was reported, or -1
@@ -29,7 +33,13 @@ type losses struct {
 
 // report records that the record at a physical offset is lost, and tells the group. It must be called before the log is
 // changed, because another start may not find the damage any more.
+//
+// A blank record holds nothing, so it is no loss, and is only repaired.
 func (l *losses) report(offset int64) error {
+	if offset < l.checkpoint && l.log.OnlyBlankDamaged(offset) {
+		l.skipped.add(offset)
+		return nil
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if (l.first >= 0 && offset >= l.first) || l.group.KnownDamage(offset) {

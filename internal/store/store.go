@@ -159,7 +159,6 @@ func newStore(cfg Config, d Deps) *Store {
 	s.cfg.Store(&cfg)
 	s.checksums = &logChecksums{logger: d.Logger, saveAtOnce: cfg.Flush == SyncFlush || d.Replicated}
 	s.handles = segment.NewHandles(d.FS, int(cfg.Files.OpenFiles))
-	s.losses = &losses{group: d.Group, first: -1}
 	s.skipped.wakeup = newWakeup()
 	doubts := &lossCheck{cfg: s.cfg, fs: d.FS}
 	s.handles.DoubtLosses(doubts.doubtLoss)
@@ -196,6 +195,7 @@ func (s *Store) open(ctx context.Context) error {
 	if s.log, err = commitlog.Open(s.logConfig()); err != nil {
 		return err
 	}
+	s.losses = &losses{group: s.deps.Group, log: s.log, checkpoint: checkpoint.mark.Dispatched, skipped: &s.skipped, first: -1}
 	if err := s.checkBelonging(last); err != nil {
 		return err
 	}
