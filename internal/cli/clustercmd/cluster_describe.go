@@ -303,8 +303,11 @@ func savingsLine(infos []clusteradmin.NodeInfo) string {
 	if sum.SavedBytes == 0 && sum.LogFiles == 0 {
 		return ""
 	}
-	return fmt.Sprintf("Compression:  saves %s of %s (%.0f%%); %s\n", textvalue.FormatBytes(sum.SavedBytes),
-		textvalue.FormatBytes(sum.PlainBytes), 100*sum.Ratio(), render.Counted(sum.LogFiles, "compressed log file"))
+	line := fmt.Sprintf("Compression:  saves %s of %s (%.0f%%)", textvalue.FormatBytes(sum.SavedBytes), textvalue.FormatBytes(sum.PlainBytes), 100*sum.Ratio())
+	if sum.LogFiles == 0 {
+		return line + ", all in segments\n"
+	}
+	return line + "; " + render.Counted(sum.LogFiles, "compressed log file") + "\n"
 }
 
 func printNodes(cmd *cobra.Command, format, head string, facts *findings.Facts, inSync map[string]bool) error {

@@ -67,6 +67,9 @@ func TestSavingsLine(t *testing.T) {
 	if line := savingsLine([]clusteradmin.NodeInfo{older, saving("0", "0"), {}}); line != "" || nodeLineOf(&older, nil).Compression != nil {
 		t.Errorf("without compressed files, the line is %q", line)
 	}
+	if line := savingsLine([]clusteradmin.NodeInfo{saving("1024", "0")}); line != "Compression:  saves 1.0 KiB of 4.0 KiB (25%), all in segments\n" {
+		t.Errorf("with only compressed segments, the line is %q", line)
+	}
 	const want = "Compression:  saves 4.0 KiB of 8.0 KiB (50%); 3 compressed log files\n"
 	if line := savingsLine([]clusteradmin.NodeInfo{saving("3072", "2"), older, saving("1024", "1")}); line != want {
 		t.Errorf("got %q, want %q", line, want)
