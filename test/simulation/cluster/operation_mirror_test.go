@@ -61,7 +61,13 @@ func configureMirror(s *server, c *node.Config) {
 }
 
 // startMirror starts a second site, with one server or three.
-func startMirror(w *world, rng *rand.Rand) { startMirrorOf(w, pick(rng, []int{1, 3, 3})) }
+func startMirror(w *world, rng *rand.Rand) {
+	servers := pick(rng, []int{1, 3, 3})
+	if w.has("majority") { // Its settings demand two copies, which one server never has.
+		servers = 3
+	}
+	startMirrorOf(w, servers)
+}
 
 // startMirrorOf starts a second site with a number of servers.
 func startMirrorOf(w *world, servers int) {
