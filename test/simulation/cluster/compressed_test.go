@@ -28,7 +28,8 @@ var _ = register(feature{
 	settings: map[string]string{"cleanResourceInterval": "1000"},
 	configure: func(s *server, c *node.Config) {
 		choices := []time.Duration{0, 0, 0, 0, 0, 5 * time.Second, 10 * time.Minute, -time.Second}
-		c.Broker.Store.CompressAfter = pick(s.w.random("compressed"+s.Host+clock(time.Now())), choices)
+		// A broker that the process adds later gets the same choice.
+		c.Broker.Store.CompressAfter = pick(s.w.random(fmt.Sprint("compressed", s.Host, s.started.Load())), choices)
 		s.compresses.Store(c.Broker.Store.CompressAfter == 0)
 	},
 	check: func(w *world) {

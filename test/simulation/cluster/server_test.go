@@ -42,7 +42,8 @@ type server struct {
 	budgets  []*budget.Budget // of all of its processes
 
 	// Of the last process.
-	compresses atomic.Bool // is true if it compresses its files at once
+	started    atomic.Value // is the time of its start, as clock formats it
+	compresses atomic.Bool  // is true if it compresses its files at once
 	cancel     func()
 	exited     chan struct{}
 	sockets    atomic.Pointer[virtual.Process] // Machine.Process for the goroutines of clients; only set with http-consumers
@@ -151,6 +152,7 @@ func (s *server) start() {
 	s.cancel, s.exited = cancel, exited
 	s.Disk.SetCapacity(w.diskBytes)
 	s.resetDiskDelay()
+	s.started.Store(clock(time.Now()))
 	c, err := s.load(env, nil)
 	c.Memory = s.newBudget()
 	c.Rack = s.rack
