@@ -45,7 +45,9 @@ func TestFaults(t *testing.T) {
 	if !rig.OwnNetwork(t) {
 		return
 	}
-	h := rig.StartHosts(t, 3, fmt.Sprint("mappedFileSizeCommitLog=", logFileSize), "tailCacheBytes=65536", "flushConsumeQueueThoroughInterval=5000", "transactionTimeOut=3000", "transactionCheckInterval=3000", "transactionCheckMax=1000000")
+	// The log files stay plain, because the test damages records at their offsets, and compares the files of the replicas.
+	h := rig.StartHosts(t, 3, fmt.Sprint("mappedFileSizeCommitLog=", logFileSize), "compressLogAfter=-1",
+		"tailCacheBytes=65536", "flushConsumeQueueThoroughInterval=5000", "transactionTimeOut=3000", "transactionCheckInterval=3000", "transactionCheckMax=1000000")
 	f := &faults{t: t, Hosts: h, counts: map[string]int{}, enough: make(chan struct{})}
 	f.awaitInSync()
 	f.startClients()
