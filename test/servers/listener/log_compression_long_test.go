@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-//go:build testall
+//go:build testall && !quick
 
 package listener_test
 
