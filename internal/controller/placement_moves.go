@@ -37,7 +37,10 @@ func (l *Liveness) NextMove(now time.Time, s *State, responds func(server string
 			continue
 		}
 		inSync := g.inSyncOn(func(r *Replica) bool {
-			return l.runs(now, g, r) && slices.Contains(placed.Hosts, r.Server)
+			// If a newer broker runs on the same server, the store of this one is gone.
+			newest := g.newestOn(r.Server)
+			replaced := newest != r && l.runs(now, g, newest)
+			return l.runs(now, g, r) && slices.Contains(placed.Hosts, r.Server) && !replaced
 		})
 		if inSync[placed.Adding] {
 			setAdding(i, "")

@@ -245,3 +245,12 @@ func TestMistakesOfMovesAreFound(t *testing.T) {
 		{name: "release-early", noticedBy: 5, releaseEarly: true},
 	})
 }
+
+// In this history, the master's server returns with an empty store while its old broker still counts as running. The
+// group then shrinks to that server, and the other one must keep the only copy.
+func TestMoveKeepsTheCopyThatAnEmptiedServerLacks(t *testing.T) {
+	t.Parallel()
+	if broken := runMoves(1799523749830636600, mistake{}, nil); broken != "" {
+		t.Error(broken)
+	}
+}
