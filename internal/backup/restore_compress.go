@@ -55,7 +55,7 @@ func (r *storeRestore) compressLog(ctx context.Context, cfg *store.Config, start
 	})
 }
 
-// markCompressed makes earlier releases refuse the directory if its log has a compressed file.
+// markCompressed raises the format of the directory if its log has a compressed file, so earlier releases refuse it.
 func (r *storeRestore) markCompressed() error {
 	return r.withLog(func(files *segment.Files) error {
 		if !slices.ContainsFunc(files.Infos(), func(f segment.Info) bool { return f.Compressed }) {

@@ -13,7 +13,7 @@ const (
 	maxPauseBytes = 16 << 20
 )
 
-// Gauge makes a connection pause its compression while that saves under a tenth. It counts bytes, not time. The zero
+// Gauge decides when a connection pauses its compression: while that saves under a tenth. It counts bytes, not time. The zero
 // value is ready, and it is safe for concurrent use.
 type Gauge struct {
 	mu          sync.Mutex

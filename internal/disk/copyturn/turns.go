@@ -96,7 +96,7 @@ func (all *Turns) Copying(device uint64) (bytes int64) {
 	return bytes
 }
 
-// EndCopy lets the next broker copy.
+// EndCopy releases the turn, so that the next broker can copy.
 func (all *Turns) EndCopy(device uint64) {
 	all.with(device, func(t *turn) {
 		t.copied = 0
@@ -104,7 +104,7 @@ func (all *Turns) EndCopy(device uint64) {
 	})
 }
 
-// BeginCompressing tells the other brokers on a disk that this one has log files to compress, until it calls end.
+// BeginCompressing records that a broker on a disk has log files to compress, until it calls end.
 func (all *Turns) BeginCompressing(device uint64) (end func()) {
 	all.with(device, func(t *turn) { t.compressing++ })
 	return func() { all.with(device, func(t *turn) { t.compressing-- }) }

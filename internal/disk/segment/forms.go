@@ -274,7 +274,7 @@ func (f *Files) fillsCompressedGap(start int64) bool {
 	return false
 }
 
-// makeBlank gives a new, empty file its zeros, and returns its size on disk.
+// makeBlank fills a new, empty file with zeros, and returns its size on disk.
 func (f *Files) makeBlank(raw vfs.File, compressed bool) (bytes int64, err error) {
 	if !compressed {
 		return f.size, raw.Truncate(f.size)

@@ -61,7 +61,7 @@ func (c *Cache) read(key blockKey, p []byte, at int) bool {
 	return s.key == key
 }
 
-// keep takes over a buffer with a block.
+// keep stores a block. The caller must not use its buffer afterwards.
 func (c *Cache) keep(key blockKey, content *buffer) {
 	if c != nil {
 		s := c.lock(key)

@@ -86,7 +86,7 @@ func sample(plain io.ReaderAt, size int64) error {
 	return nil
 }
 
-// CreateBlank makes the empty file raw a file of size zeros. It does not sync it.
+// CreateBlank writes a compressed file that holds size zeros to the empty file raw. It does not sync it.
 func CreateBlank(raw vfs.File, size int64) error {
 	b := Header{Size: size}.encode()
 	for block := range blockCount(size) {

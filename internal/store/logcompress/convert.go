@@ -128,7 +128,7 @@ func (v *conversion) checkRoom(bytes int64, percent int) error {
 	return nil
 }
 
-// replace lets the finished copy take the place of the original, and watches whether that frees space.
+// replace replaces the original with the finished copy, and watches whether that frees space.
 func (v *conversion) replace(original string, do func() error) error {
 	if !v.unpack {
 		if err := v.prepare(); err != nil {

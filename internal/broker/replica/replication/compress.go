@@ -60,7 +60,7 @@ func (f *follower) releasePacker() {
 	}
 }
 
-// askForCompression makes the handshake ask for compressed frames, if both sides want them and the budget has room for
+// askForCompression requests compressed frames in the handshake, if both sides want them and the budget has room for
 // the coder. The caller calls release when the connection has ended.
 func (r *receiver) askForCompression(origin Origin) (release func()) {
 	o := &r.f.o
