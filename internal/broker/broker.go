@@ -431,7 +431,7 @@ func (b *Broker) createServers(_ context.Context, d *Deps) error {
 	}
 	main, fast := b.routes(d)
 	main, fast = b.cutover.AddTo(main, b.pools.Admin), b.cutover.AddTo(fast, b.pools.Admin)
-	others := quotaroute.CheckGroups(d.Routes, func(group string) error { return b.members.CheckUncoordinated(group, "a quota") })
+	others := quotaroute.CheckChanges(d.Routes, b.checkQuota)
 	main, fast = b.withMirror(d, slices.Concat(main, others)), b.withMirror(d, slices.Concat(fast, others))
 	rc := router.Config{
 		Logger:    b.log,

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/namespace"
+	"github.com/goddard-mq/goddard/internal/access/quota"
 	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/broker/replica/isolation"
 	"github.com/goddard-mq/goddard/internal/broker/state/binding"
@@ -90,6 +91,19 @@ func (b *Broker) checkUpgradeFor(setting config.KV) error {
 	if err := b.requireFinished(dataformat.Full); err != nil {
 		return protocol.Errorf(protocol.IllegalOperation,
 			"cannot set %s=true, because a Java broker would mix the namespaces: %v", namespace.Setting, err)
+	}
+	return nil
+}
+
+// checkQuota returns an error if a quota would not have its effect. It may block.
+func (b *Broker) checkQuota(c *quota.Change) error {
+	switch {
+	case c.Kind == quota.Group && c.Messages != nil && *c.Messages > 0:
+		return b.members.CheckUncoordinated(c.Name, "a quota")
+	case c.Kind == quota.Namespace:
+		if err := b.requireFinished(dataformat.V11); err != nil {
+			return protocol.Errorf(protocol.IllegalOperation, "cannot set the quota of a namespace: %v", err)
+		}
 	}
 	return nil
 }

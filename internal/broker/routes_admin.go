@@ -17,7 +17,7 @@ import (
 
 // adminRoutes returns the routes for the requests of administration tools and of slaves.
 func (b *Broker) adminRoutes(h *handlers) []router.Route {
-	namespaces := admin.NamespaceHandler{Limits: b.limits}
+	namespaces := admin.NamespaceHandler{Limits: b.limits, RequireFinished: b.requireFinished}
 	sizes := &admin.SizeHandler{Stats: h.stats, Tiers: b.tier, Timed: timedsize.New(b.store)}
 	routes := []router.Route{
 		{

@@ -13,6 +13,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/vsync"
@@ -156,7 +157,7 @@ type account struct {
 type Pass struct {
 	limiter  *Limiter
 	conn     Conn
-	accounts [2]account // of the user and of the topic, in the order of locking
+	accounts [3]account // of the user, the topic and its namespace, in the order of locking
 }
 
 // For returns the quotas of a client and a topic. topic may be empty.
@@ -167,6 +168,9 @@ func (l *Limiter) For(c Client, topic string) Pass {
 	}
 	if topic != "" && len(topic) <= maxName {
 		p.accounts[1] = l.account(quotas, Subject{Topic, topic}, !protocol.IsRetryTopic(topic) && !protocol.IsSystemTopic(topic))
+		if name := namespace.OfName(topic); name != "" {
+			p.accounts[2] = l.account(quotas, Subject{Namespace, name}, false)
+		}
 	}
 	return p
 }
@@ -308,7 +312,7 @@ func (p *Pass) report(err error) error {
 // Exceeded is the error for a request that a quota refuses.
 type Exceeded struct {
 	Quota *Quota
-	Name  string // of the user or topic; that of the quota may be Default
+	Name  string // of the subject; that of the quota may be Default
 	Limit string // as the flag of 'goddard quota set'
 	Value int64
 	Wait  time.Duration // until a request is admitted; 0: until a connection is closed

@@ -30,6 +30,7 @@ var (
 	begin          = time.Unix(1e9, 0)
 	alice, orders  = Subject{User, "alice"}, Subject{Topic, "orders"}
 	anybody, every = Subject{User, Default}, Subject{Topic, Default}
+	media          = Subject{Namespace, "media"}
 )
 
 func TestSendRates(t *testing.T) {
@@ -52,6 +53,10 @@ func TestSendRates(t *testing.T) {
 		{"default quota", []Quota{{Subject: anybody, Messages: 10}}, Client{User: "bob"}, "orders", 1, 1, 109},
 		{"an own quota replaces the default", []Quota{{Subject: anybody, Messages: 10}, {Subject: alice}}, Client{User: "alice"}, "orders", 1, 1, 10_000},
 		{"administrators have no default", []Quota{{Subject: anybody, Messages: 10}}, Client{User: "root", Admin: true}, "orders", 1, 1, 10_000},
+		{"a namespace", []Quota{{Subject: media, Messages: 10}}, Client{}, "media%clips", 1, 1, 109},
+		{"a topic's quota does not replace that of its namespace", []Quota{{Subject: media, Messages: 10}, {Subject: Subject{Topic, "media%clips"}}},
+			Client{}, "media%clips", 1, 1, 109},
+		{"another namespace", []Quota{{Subject: media, Messages: 10}}, Client{}, "shop%media", 1, 1, 10_000},
 		{"retries have no default", []Quota{{Subject: every, Messages: 10}}, Client{}, "%RETRY%g", 1, 1, 10_000},
 	} {
 		l, admitted := newLimiter(t, row.quotas...), 0

@@ -11,6 +11,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -26,12 +27,15 @@ const (
 	User  Kind = "user"
 	Topic Kind = "topic"
 	Group Kind = "group" // a consumer group. Its only limit is Quota.Messages: those delivered per second, by the whole cluster
+
+	// Namespace limits the traffic of all topics of a namespace together.
+	Namespace Kind = "namespace"
 )
 
 // Default is the name of the default quota.
 const Default = "*"
 
-// Subject is a user, a topic or a consumer group.
+// Subject is a user, a topic, a consumer group or a namespace.
 type Subject struct {
 	Kind Kind   `json:"kind"`
 	Name string `json:"name"`
@@ -75,8 +79,10 @@ const (
 // Check returns an error if the subject or a limit is not valid.
 func (c *Change) Check() error {
 	switch {
-	case c.Kind != User && c.Kind != Topic && c.Kind != Group:
-		return fmt.Errorf("a quota is for a user or a topic or a group, not for %.40q", c.Kind)
+	case c.Kind != User && c.Kind != Topic && c.Kind != Group && c.Kind != Namespace:
+		return fmt.Errorf("a quota is for a user or a topic or a group or a namespace, not for %.40q", c.Kind)
+	case c.Kind == Namespace && strings.Contains(c.Name, Default):
+		return errors.New("namespaces have no default quota and no patterns: name one namespace")
 	case c.Kind == Group && strings.Contains(c.Name, Default):
 		return errors.New("consumer groups have no default quota and no patterns: name one group")
 	case c.Kind == Group && slices.ContainsFunc([]*int64{c.Bytes, c.ReadBytes, c.Connections}, func(limit *int64) bool { return limit != nil && *limit != 0 }):
@@ -85,8 +91,8 @@ func (c *Change) Check() error {
 		return errors.New(`a quota has no patterns: name one user or topic, or "*" for each one without its own quota`)
 	case c.Name == "" || len(c.Name) > maxName || !utf8.ValidString(c.Name) || strings.ContainsFunc(c.Name, unicode.IsControl):
 		return fmt.Errorf("the name must have 1 to %d bytes of UTF-8, without control characters", maxName)
-	case c.Kind == Topic && c.Connections != nil && *c.Connections != 0:
-		return errors.New("connections belong to users, not to topics: set this limit for a user")
+	case c.Kind != User && c.Connections != nil && *c.Connections != 0:
+		return fmt.Errorf("connections belong to users, not to %ss: set this limit for a user", c.Kind)
 	}
 	for _, limit := range []*int64{c.Messages, c.Bytes, c.ReadBytes, c.Connections} {
 		if limit != nil && (*limit < 0 || *limit > maxLimit) {
@@ -99,6 +105,9 @@ func (c *Change) Check() error {
 			name = strings.NewReplacer("@", "%", "/", "%").Replace(name)
 		}
 		return protocol.CheckGroup(name)
+	}
+	if c.Kind == Namespace {
+		return namespace.Check(c.Name)
 	}
 	if c.Kind == Topic && c.Name != Default {
 		return protocol.CheckTopic(c.Name)

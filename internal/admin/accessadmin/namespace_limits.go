@@ -89,6 +89,8 @@ func LimitNamespace(
 		req := &remoting.Command{Code: protocol.LimitNamespace, Header: header.Of(&change)}
 		list, err := askNamespaces(ctx, a, b, req)
 		switch {
+		case err == nil && ignoresStoredBytes(&change, list):
+			return nil, fmt.Errorf("%s has an older version, which cannot limit the stored bytes: finish the upgrade", b)
 		case err == nil && list.Shared:
 			return list.Namespaces, nil
 		case err == nil:
@@ -105,6 +107,12 @@ func LimitNamespace(
 		return nil, failure
 	}
 	return result, admin.Missed(a.Absent(t))
+}
+
+// ignoresStoredBytes reports whether the answer to a change lacks the limit on stored bytes that the change has set.
+func ignoresStoredBytes(change *protocol.LimitNamespaceHeader, answer protocol.NamespaceList) bool {
+	unlimited := func(n protocol.NamespaceUsage) bool { return n.Limits.StoredBytes == 0 }
+	return change.StoredBytes != nil && *change.StoredBytes > 0 && slices.ContainsFunc(answer.Namespaces, unlimited)
 }
 
 // AboveLimits reports whether a namespace uses more than its limits allow, as it can after they were lowered.

@@ -72,8 +72,8 @@ func ChangeQuota(ctx context.Context, a *admin.Conn, t admin.Target, c quota.Cha
 	if err != nil {
 		return result, err
 	}
-	if c.Kind == quota.Group && !c.Delete {
-		// Only a master knows the members, and refuses a quota that they would ignore.
+	if (c.Kind == quota.Group || c.Kind == quota.Namespace) && !c.Delete {
+		// Only a master knows the members of a group and the state of the upgrade, and refuses a quota that would be ignored.
 		if i := slices.IndexFunc(brokers, func(b admin.Broker) bool { return slices.Contains(masters, b) }); i > 0 {
 			brokers[0], brokers[i] = brokers[i], brokers[0]
 		}

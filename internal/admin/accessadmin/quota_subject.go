@@ -16,7 +16,7 @@ import (
 
 // LacksSubject reports whether the cluster says that it does not have the subject of a quota. Only administrators learn that of a user.
 func LacksSubject(ctx context.Context, a *admin.Conn, t admin.Target, s quota.Subject) bool {
-	if s.Name == "*" {
+	if s.Name == "*" || s.Kind == quota.Namespace { // A namespace needs no creation.
 		return false
 	}
 	if s.Kind == quota.Group {

@@ -60,11 +60,12 @@ func newNamespaceLimit() *cobra.Command {
 	var retention string
 	cmd := &cobra.Command{
 		Use:   "limit NAMESPACE",
-		Short: "Limit the retention, topics and queues of a namespace",
+		Short: "Limit the retention, topics, queues and stored bytes of a namespace",
 		Long: "Set limits of a namespace. Its other limits stay as they are, and 0 removes a limit. A limit of the\n" +
 			"name * applies to each namespace that has no value of its own.\n\n" +
-			"Brokers refuse each change of a topic that would exceed a limit. Existing topics are not changed.",
-		Example: "  goddard namespace limit test --topics 50 --queues 400\n  goddard namespace limit '*' --retention 7d",
+			"Brokers refuse each change of a topic that would exceed a limit. Existing topics are not changed.\n\n" +
+			"Above --stored-bytes, brokers refuse the sends of the namespace, and delete nothing. Consumers go on.",
+		Example: "  goddard namespace limit test --topics 50 --stored-bytes 20GiB\n  goddard namespace limit '*' --retention 7d",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			change.Namespace = args[0]
 			if args[0] != protocol.DefaultLimits && namespace.Check(args[0]) != nil {
@@ -78,8 +79,8 @@ func newNamespaceLimit() *cobra.Command {
 				}
 				change.RetentionHours = &hours
 			}
-			if cmp.Or(change.RetentionHours, change.Topics, change.Queues) == nil {
-				return command.Usagef("no limit: use --retention, --topics or --queues")
+			if cmp.Or(change.RetentionHours, change.Topics, change.Queues, change.StoredBytes) == nil {
+				return command.Usagef("no limit: use --retention, --topics, --queues or --stored-bytes")
 			}
 			a, done, err := f.Open()
 			if err != nil {
@@ -94,12 +95,14 @@ func newNamespaceLimit() *cobra.Command {
 	cmd.Flags().StringVar(&retention, "retention", "", "longest `retention` that a topic may set, such as 36h or 7d")
 	cmd.Flags().Var(limitFlag{to: &change.Topics}, "topics", "topics, without those for retries, dead letters and traces")
 	cmd.Flags().Var(limitFlag{to: &change.Queues}, "queues", "queues of these topics, on all broker groups together")
+	cmd.Flags().Var(limitFlag{to: &change.StoredBytes, bytes: true}, "stored-bytes",
+		"bytes in the whole cluster, uncompressed and for one replica, such as 500GiB")
 	return cmd
 }
 
 func printNamespaces(cmd *cobra.Command, format string, list []protocol.NamespaceUsage) error {
 	rows := render.Table{
-		Head: []string{"NAMESPACE", "TOPICS", "MAX TOPICS", "QUEUES", "MAX QUEUES", "RETENTION", "MAX RETENTION"},
+		Head: []string{"NAMESPACE", "TOPICS", "MAX TOPICS", "QUEUES", "MAX QUEUES", "RETENTION", "MAX RETENTION", "MAX STORED"},
 	}
 	for _, n := range list {
 		if accessadmin.AboveLimits(n) {
@@ -112,7 +115,7 @@ func printNamespaces(cmd *cobra.Command, format string, list []protocol.Namespac
 			continue
 		}
 		rows.Add(n.Name, countCell(n.Used.Topics), countCell(n.Limits.Topics), countCell(n.Used.Queues),
-			countCell(n.Limits.Queues), hoursCell(n.Used.RetentionHours), hoursCell(n.Limits.RetentionHours))
+			countCell(n.Limits.Queues), hoursCell(n.Used.RetentionHours), hoursCell(n.Limits.RetentionHours), bytesCell(n.Limits.StoredBytes))
 	}
 	return rows.Print(cmd.OutOrStdout())
 }
@@ -122,6 +125,13 @@ func countCell(n int64) string {
 		return "-"
 	}
 	return strconv.FormatInt(n, 10)
+}
+
+func bytesCell(n int64) string {
+	if n == 0 {
+		return "-"
+	}
+	return textvalue.FormatBytes(n)
 }
 
 func hoursCell(hours int64) string {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/access/quota"
 	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
@@ -23,7 +24,7 @@ import (
 func NewQuota() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "quota",
-		Short: "Limit the messages, bytes and connections of users, topics and consumer groups",
+		Short: "Limit the messages, bytes and connections of users, topics, consumer groups and namespaces",
 		Long: "Limit what a user may send and read, the connections of a user, and the traffic of a topic. Each\n" +
 			"server applies the limits by itself. The name * sets the quota of each user or topic that has no\n" +
 			"quota of its own. Quotas of users need access control (--auth).",
@@ -50,8 +51,11 @@ func (f *quotaFlags) addTo(cmd *cobra.Command) {
 func (f *quotaFlags) change(cmd *cobra.Command, c quota.Change) (quota.Listing, error) {
 	named := slices.DeleteFunc([]quota.Subject{{Kind: quota.User, Name: f.user}, {Kind: quota.Topic, Name: f.topic}, {Kind: quota.Group, Name: f.group}},
 		func(s quota.Subject) bool { return s.Name == "" })
+	if len(named) == 0 && cmd.Flags().Changed("namespace") { // The namespace of a context is no subject.
+		named = append(named, quota.Subject{Kind: quota.Namespace, Name: command.NamespaceOf(cmd)})
+	}
 	if len(named) != 1 {
-		return quota.Listing{}, command.Usagef("use either --user or --topic or --group")
+		return quota.Listing{}, command.Usagef("use either --user or --topic or --group, or --namespace alone")
 	}
 	if command.NamespaceOf(cmd) != "" && strings.HasSuffix(f.topic+f.group, "*") {
 		return quota.Listing{}, command.Usagef("a default quota applies to all namespaces: add --namespace ''")
@@ -79,10 +83,11 @@ func newQuotaSet() *cobra.Command {
 	var f quotaFlags
 	var c quota.Change
 	cmd := &cobra.Command{
-		Use:   "set (--user NAME | --topic NAME | --group NAME)",
-		Short: "Set limits of a user, a topic or a consumer group",
+		Use:   "set (--user NAME | --topic NAME | --group NAME | --namespace NAME)",
+		Short: "Set limits of a user, a topic, a consumer group or a namespace",
 		Long: "Set limits of a user or a topic at each server. The other limits of the quota stay as they are. 0\n" +
 			"means no limit. Bytes may have a unit: kB, MB, GB, KiB, MiB or GiB.\n\n" +
+			"With --namespace alone, the limits apply to all topics of that namespace together.\n\n" +
 			"For a consumer group, only --messages applies. It limits the messages that the group receives per\n" +
 			"second from the whole cluster. At the limit, its consumers wait instead of failing.",
 		Example: "  goddard quota set --user shop --messages 5000 --read-bytes 20MiB --connections 50\n  goddard quota set --topic logs --bytes 1MiB",
@@ -105,8 +110,8 @@ func newQuotaSet() *cobra.Command {
 func newQuotaDelete() *cobra.Command {
 	var f quotaFlags
 	cmd := &cobra.Command{
-		Use:   "delete (--user NAME | --topic NAME | --group NAME)",
-		Short: "Delete the quota of a user, a topic or a consumer group",
+		Use:   "delete (--user NAME | --topic NAME | --group NAME | --namespace NAME)",
+		Short: "Delete the quota of a user, a topic, a consumer group or a namespace",
 		Long:  "Delete the quota of a user or a topic. Then the quota * applies, if there is one.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			listing, err := f.change(cmd, quota.Change{Delete: true})
@@ -140,6 +145,9 @@ func newQuotaList() *cobra.Command {
 				return f.Explain(err)
 			}
 			listing.Quotas = slices.DeleteFunc(listing.Quotas, func(q quota.Quota) bool {
+				if q.Kind == quota.Namespace {
+					return !command.InNamespace(cmd, namespace.Prefix(q.Name))
+				}
 				return q.Kind != quota.User && q.Name != "*" && !command.InNamespace(cmd, q.Name)
 			})
 			if len(listing.Quotas) == 0 {
@@ -193,11 +201,14 @@ func (f limitFlag) Type() string {
 }
 
 // byteUnits has the factors of the units, in lower case.
-var byteUnits = map[string]float64{"b": 1, "kb": 1e3, "mb": 1e6, "gb": 1e9, "kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30}
+var byteUnits = map[string]float64{
+	"b": 1, "kb": 1e3, "mb": 1e6, "gb": 1e9, "tb": 1e12,
+	"kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30, "tib": 1 << 40,
+}
 
 func (f limitFlag) Set(text string) error {
 	text = strings.TrimSuffix(strings.ToLower(strings.TrimSpace(text)), "/s")
-	number := strings.TrimRight(text, "bkmgi")
+	number := strings.TrimRight(text, "bkmgti")
 	if !f.bytes || number == text {
 		n, err := textvalue.Int(text, 64)
 		*f.to = &n

@@ -152,8 +152,8 @@ var importedFields = map[string]map[string]string{
 		"connections": "maximum number of connections of a user; absent if unlimited",
 	},
 	"quota.Subject": {
-		"kind": "what the quota is for: user, topic or group",
-		"name": "name of the user, topic or group; * means the default quota, for each one that has no " +
+		"kind": "what the quota is for: user, topic, group or namespace",
+		"name": "name of the subject; * means the default quota, for each user or topic that has no " +
 			"quota of its own",
 	},
 	"usage.Holder": {

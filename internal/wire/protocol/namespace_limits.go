@@ -12,8 +12,9 @@ const EndlessRetention = 1 << 30
 
 // NamespaceAmounts holds the limits of a namespace, or what it uses. As a limit, 0 means none.
 type NamespaceAmounts struct {
-	Queues         int64 `json:"queues"`         // of all topics together
-	RetentionHours int64 `json:"retentionHours"` // the longest retention that a topic sets
+	Queues         int64 `json:"queues"`                // of all topics together
+	RetentionHours int64 `json:"retentionHours"`        // the longest retention that a topic sets
+	StoredBytes    int64 `json:"storedBytes,omitempty"` // in the whole cluster: uncompressed, and for one replica
 	Topics         int64 `json:"topics"`
 }
 
@@ -42,4 +43,5 @@ type LimitNamespaceHeader struct {
 	RetentionHours *int64 `header:"retentionHours"`
 	Topics         *int64 `header:"topics"`
 	Queues         *int64 `header:"queues"`
+	StoredBytes    *int64 `header:"storedBytes"`
 }

@@ -26,6 +26,10 @@ func TestNamespaceLimitsBindAConfinedUser(t *testing.T) {
 	g.do("namespace limit * --retention 7d")
 	g.expect(g.admin, "namespace limit test --topics 2 --queues 4", true, "7d")
 	g.expect(g.admin, "namespace limit test --topics -1", false, "invalid limit")
+	g.expect(g.admin, "namespace limit test --stored-bytes 2TiB -o json", true, `"storedBytes":2199023255552`)
+	g.expect(g.admin, "quota set --namespace test --messages 500 -o json", true, `"kind":"namespace","name":"test"`)
+	g.expect(g.admin, "quota list --namespace test", true, "500")
+	g.expect(team, "quota delete --namespace test", false, "has no permission")
 	g.expect(team, "namespace limit test --topics 9", false, "has no permission")
 	g.expect(team, "namespace list", false, "has no permission")
 	g.expect(team, "topic create test%mine -q 2", true, "")
@@ -40,10 +44,11 @@ func TestNamespaceLimitsBindAConfinedUser(t *testing.T) {
 func TestNamespaceLimitsReachSlaves(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{Slaves: 1})
-	must(t, c, "", "namespace", "limit", "test", "--topics", "77")
+	must(t, c, "", "namespace", "limit", "test", "--topics", "77", "--stored-bytes", "4711")
+	must(t, c, "", "quota", "set", "--namespace", "test", "--messages", "5")
 	conn := dialAs(t, c.Slaves[0].Addr, signing.Credentials{})
 	resp := conn.call(&remoting.Command{Code: protocol.ListNamespaces})
-	if !strings.Contains(string(resp.Body), "77") {
+	if !strings.Contains(string(resp.Body), "77") || !strings.Contains(string(resp.Body), "4711") {
 		t.Errorf("the slave answers %+v", resp)
 	}
 }

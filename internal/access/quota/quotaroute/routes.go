@@ -49,8 +49,8 @@ func Routes(l *quota.Limiter, users bool) []router.Route {
 	}
 }
 
-// CheckGroups returns a copy of routes in which a consumer group gets a quota only if check returns nil for it.
-func CheckGroups(routes []router.Route, check func(group string) error) []router.Route {
+// CheckChanges returns a copy of routes in which a quota is set only if check returns nil for the change.
+func CheckChanges(routes []router.Route, check func(*quota.Change) error) []router.Route {
 	routes = slices.Clone(routes)
 	for i, r := range routes {
 		if r.Code != protocol.ChangeQuota {
@@ -59,8 +59,8 @@ func CheckGroups(routes []router.Route, check func(group string) error) []router
 		routes[i].Handle = func(x *remoting.Exchange) (*remoting.Command, error) {
 			var c quota.Change
 			valid := len(x.Request.Body) <= maxChange && json.Unmarshal(x.Request.Body, &c) == nil // r.Handle refuses the rest.
-			if valid && c.Kind == quota.Group && !c.Delete && c.Messages != nil && *c.Messages > 0 {
-				if err := check(c.Name); err != nil {
+			if valid && !c.Delete {
+				if err := check(&c); err != nil {
 					return nil, err
 				}
 			}

@@ -17,6 +17,7 @@ import (
 const (
 	maxEntries = 10_000    // namespaces with limits
 	maxLimit   = 1_000_000 // hours, topics or queues
+	maxBytes   = 1 << 60
 )
 
 // Limiter applies the limits at one broker. Its methods may be called concurrently.
@@ -63,6 +64,7 @@ func (l *Limiter) limitsOf(name string) protocol.NamespaceAmounts {
 	return protocol.NamespaceAmounts{
 		Queues:         cmp.Or(own.Queues, defaults.Queues),
 		RetentionHours: cmp.Or(own.RetentionHours, defaults.RetentionHours),
+		StoredBytes:    cmp.Or(own.StoredBytes, defaults.StoredBytes),
 		Topics:         cmp.Or(own.Topics, defaults.Topics),
 	}
 }
@@ -77,7 +79,12 @@ func (l *Limiter) Change(ctx context.Context, c *protocol.LimitNamespaceHeader) 
 	}
 	for {
 		e := l.entry(c.Namespace)
-		err := cmp.Or(set(&e.RetentionHours, c.RetentionHours), set(&e.Topics, c.Topics), set(&e.Queues, c.Queues))
+		err := cmp.Or(
+			set(&e.RetentionHours, c.RetentionHours, maxLimit),
+			set(&e.Topics, c.Topics, maxLimit),
+			set(&e.Queues, c.Queues, maxLimit),
+			set(&e.StoredBytes, c.StoredBytes, maxBytes),
+		)
 		if err != nil {
 			return err
 		}
@@ -99,12 +106,12 @@ func (l *Limiter) Change(ctx context.Context, c *protocol.LimitNamespaceHeader) 
 }
 
 // set changes a limit, unless value is nil.
-func set(limit, value *int64) error {
+func set(limit, value *int64, most int64) error {
 	if value == nil {
 		return nil
 	}
-	if *value < 0 || *value > maxLimit {
-		return protocol.Errorf(protocol.InvalidParameter, "invalid limit %d: want 0 (no limit) to %d", *value, maxLimit)
+	if *value < 0 || *value > most {
+		return protocol.Errorf(protocol.InvalidParameter, "invalid limit %d: want 0 (no limit) to %d", *value, most)
 	}
 	*limit = *value
 	return nil

@@ -29,6 +29,7 @@ type namespaceRow struct {
 type namespaceAmounts struct {
 	Queues         int64 `json:"queues" doc:"number of queues of the counted topics, on all broker groups"`
 	RetentionHours int64 `json:"retentionHours" doc:"longest retention that a topic sets; 1073741824 means for ever"`
+	StoredBytes    int64 `json:"storedBytes" doc:"bytes stored in the whole cluster, uncompressed and for one replica; an estimate"`
 	Topics         int64 `json:"topics" doc:"number of topics, without those for retries, dead letters and traces"`
 }
 
@@ -73,10 +74,11 @@ type namespaceLimitsInput struct {
 	RetentionHours *int64 `json:"retentionHours" doc:"longest retention; 0 removes the limit; default: unchanged"`
 	Topics         *int64 `json:"topics" doc:"maximum number of topics; 0 removes the limit; default: unchanged"`
 	Queues         *int64 `json:"queues" doc:"maximum number of queues; 0 removes the limit; default: unchanged"`
+	StoredBytes    *int64 `json:"storedBytes" doc:"stored bytes above which sends are refused; 0 removes the limit; default: unchanged"`
 }
 
 func LimitNamespace(ctx context.Context, c *api.Call, in *namespaceLimitsInput) (*api.Done, error) {
-	if cmp.Or(in.RetentionHours, in.Topics, in.Queues) == nil {
+	if cmp.Or(in.RetentionHours, in.Topics, in.Queues, in.StoredBytes) == nil {
 		return nil, apierror.Invalid("set at least one limit; 0 means no limit")
 	}
 	_, err := accessadmin.LimitNamespace(ctx, c.Admin, c.Target, protocol.LimitNamespaceHeader{
@@ -84,6 +86,7 @@ func LimitNamespace(ctx context.Context, c *api.Call, in *namespaceLimitsInput) 
 		RetentionHours: in.RetentionHours,
 		Topics:         in.Topics,
 		Queues:         in.Queues,
+		StoredBytes:    in.StoredBytes,
 	})
 	return &api.Done{Message: c.Say("The limits of %s were set.", in.Name), Location: "/namespaces"}, err
 }

@@ -16,7 +16,7 @@ import (
 )
 
 type quotaList struct {
-	Quotas []quota.Quota `json:"quotas" doc:"all quotas; those of users and topics apply to each server separately, and those of consumer groups to the whole cluster"`
+	Quotas []quota.Quota `json:"quotas" doc:"all quotas; those of users, topics and namespaces apply to each server separately, and those of consumer groups to the whole cluster"`
 	Users  bool          `json:"users" doc:"true if access control is on; quotas of users apply only then"`
 }
 
@@ -41,8 +41,8 @@ func ListQuotas(ctx context.Context, c *api.Call, in *quotasQuery) (*quotaList, 
 }
 
 type quotaSubject struct {
-	Kind quota.Kind `json:"kind" need:"true" enum:"user|topic|group" doc:"whether the quota is for a user, a topic or a consumer group"`
-	Name string     `json:"name" need:"true" doc:"name of the user, topic or group; * means the default quota, for each one that has no quota of its own"`
+	Kind quota.Kind `json:"kind" need:"true" enum:"user|topic|group|namespace" doc:"whether the quota is for a user, a topic, a consumer group or a namespace"`
+	Name string     `json:"name" need:"true" doc:"name of the subject; * means the default quota, for each user or topic that has no quota of its own"`
 }
 
 type quotaInput struct {
@@ -57,7 +57,7 @@ type quotaInput struct {
 // completeName gives the name of a topic or group its namespace.
 func (in *quotaInput) completeName() error {
 	switch {
-	case in.Namespace == "" || in.Kind == "user":
+	case in.Namespace == "" || in.Kind == quota.User || in.Kind == quota.Namespace:
 		return nil
 	case namespace.Check(in.Namespace) != nil:
 		return apierror.Invalid("a namespace has 1 to 64 letters, digits or characters of _ - |, and is no system name")
