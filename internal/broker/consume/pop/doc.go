@@ -23,8 +23,8 @@
 //  3. The type "journal" appends these changes to the commit log, in an internal record called a state record.
 //  4. The client gets its response when the log has committed that record.
 //
-// The state machine of cursors and leases (queue.go) uses neither the disk nor the network. One goroutine writes its
-// changes to the log in batches, and then answers the pops and acks (journal.go). expire.go copies the messages whose
+// The state machine of cursors and leases (queue.go) uses neither the disk nor the network. Its changes are written
+// to the log in batches, and then the pops and acks are answered (journal.go). expire.go copies the messages whose
 // leases have ended. forward.go and back_to_pull.go move the retries of a group that changes between pull and POP.
 //
 // In a group with deliver.to=all, members.go replaces the group name in a request with the internal

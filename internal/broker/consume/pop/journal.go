@@ -33,14 +33,25 @@ func (waiterFunc) Flush()                {}
 
 // journal tracks which changes of the POP state have been saved in the commit log. Service.mu guards the journal.
 //
-// Unsaved changes collect in the buffer table.out, and stay there until a write succeeds. One goroutine (Service.write)
-// writes them to the log, in internal records called state records. It waits for the result of each write before it
-// starts the next one. Changes that are made during that wait go into the next write.
+// Unsaved changes collect in the buffer table.out, and stay there until a write succeeds. Service.write appends them to
+// the log, in internal records called state records. If the replicas are far away, several writes are in flight.
+//
+// Each write has all changes that are not committed yet, also those of the writes in flight. Otherwise a message could
+// be lost:
+//  1. A change says "message 5 is not acknowledged yet". Its write fails, for example on a full disk.
+//  2. A later change says "all messages before 7 have been popped". Its write reaches the log.
+//  3. The broker restarts, and finds only the second change. It concludes that message 5 was popped and
+//     acknowledged, so it never retries that message.
+//
+// Applying a change twice is harmless (see snapshot). So each record leads to the state that the master had when it
+// wrote that record, whichever of the uncommitted records before it are missing.
 type journal struct {
-	// waiters holds the callers that wait until all changes made so far are committed to the log.
-	waiters []Waiter
-	writing bool // whether a goroutine is running Service.write
-	writer  sync.WaitGroup
+	// waiters holds the callers that wait for the next write.
+	waiters   []Waiter
+	starting  bool           // whether a goroutine is about to begin the next write
+	inFlight  []journalWrite // the writes whose waiters are not answered yet, oldest first
+	committed int64          // the number of bytes that have left table.out
+	writer    sync.WaitGroup
 	// failed is the error from the latest attempt to write POP changes to the log, or nil if that attempt succeeded.
 	failed error
 	closed bool
@@ -49,11 +60,26 @@ type journal struct {
 	forceWrite bool
 }
 
+// journalWrite is a write of all uncommitted changes.
+type journalWrite struct {
+	began time.Time
+	end   int64         // the value of journal.committed if the write succeeds
+	done  chan struct{} // is closed when the waiters are answered
+}
+
 const (
 	// maxUncommitted limits the POP changes that wait to be committed to the log, in bytes. At this limit, the service
 	// refuses requests that would make more changes (errBacklog).
 	maxUncommitted = 1 << 20
 	failurePause   = 100 * time.Millisecond
+
+	// minWriteGap is the least time between two writes that overlap. A write costs each replica a sync, so with quick
+	// commits it is better to wait for the previous write, and to collect changes meanwhile.
+	minWriteGap = 2 * time.Millisecond
+	// overlappingWrites is about the number of writes in flight when commits are slow.
+	overlappingWrites = 8
+	// maxRepeated is the size in bytes of the uncommitted changes above which writes do not overlap.
+	maxRepeated = 256 << 10
 )
 
 var (
@@ -83,8 +109,8 @@ func (s *Service) changeableLocked() error {
 // that writes the changes to the log, and wakes the background tasks that have new work.
 func (s *Service) unlock() {
 	j := &s.journal
-	if !j.writing && !j.closed && s.started.Load() && (len(s.table.out.buffer) > 0 || len(j.waiters) > 0) {
-		j.writing = true
+	if !j.starting && !j.closed && s.started.Load() && s.needsWriteLocked() {
+		j.starting = true
 		j.writer.Go(s.write)
 	}
 	if len(s.table.idle) > maxIdle {
@@ -117,46 +143,91 @@ func (s *Service) commit() error {
 	return <-done
 }
 
+// needsWriteLocked reports whether a change or a caller waits for a write that has not begun.
+func (s *Service) needsWriteLocked() bool {
+	j := &s.journal
+	written := j.committed
+	if n := len(j.inFlight); n > 0 {
+		written = j.inFlight[n-1].end
+	}
+	return len(j.waiters) > 0 || j.forceWrite || j.committed+int64(len(s.table.out.buffer)) > written
+}
+
 // write saves the changes of the POP state in the commit log: how far each queue has been popped, and which messages
 // are not acknowledged yet. It then reports the result to the requests that wait for these changes to be saved.
 //
-// write runs on its own goroutine, and returns when there is nothing left to write or to report.
+// Each write runs on its own goroutine. The writes report their results in the order in which they have begun.
 func (s *Service) write() {
 	j := &s.journal
-	var waiters []Waiter
 	s.mu.Lock()
-	for len(j.waiters) > 0 || ((len(s.table.out.buffer) > 0 || j.forceWrite) && !j.closed) {
-		waiters, j.waiters = j.waiters, waiters[:0]
-		size := len(s.table.out.buffer)
-		wait := s.recordLocked()
-		j.forceWrite = false
+	s.awaitTurnLocked()
+	j.starting = false
+	if j.closed && len(j.waiters) == 0 {
 		s.mu.Unlock()
-		err := wait()
-		s.mu.Lock()
-		// Remove the changes from the buffer only if the write has succeeded. After a failure, the next write repeats
-		// them. Dropping them could lose a message:
-		//  1. A change says "message 5 is not acknowledged yet". Its write fails, and the change is dropped.
-		//  2. A later change says "all messages before 7 have been popped". This change reaches the log.
-		//  3. The broker restarts, and finds only the second change. It concludes that message 5 was popped and
-		//     acknowledged, so it never retries that message.
-		if err == nil {
-			s.table.committed(size)
-		} else {
-			// Keep trying to write, even if nothing changes. After a failed write, the broker refuses pops until a
-			// write succeeds. If only pops caused writes, it would refuse them forever.
-			j.forceWrite = true
+		return
+	}
+	var previous chan struct{}
+	if n := len(j.inFlight); n > 0 {
+		previous = j.inFlight[n-1].done
+		j.forceWrite = true // The previous write may fail, and only a record shows that the log works again.
+	}
+	w := journalWrite{began: time.Now(), end: j.committed + int64(len(s.table.out.buffer)), done: make(chan struct{})}
+	j.inFlight = append(j.inFlight, w)
+	waiters := j.waiters
+	j.waiters = make([]Waiter, 0, len(waiters))
+	wait := s.recordLocked()
+	j.forceWrite = false
+	s.mu.Unlock()
+
+	err := wait()
+	if previous != nil {
+		<-previous
+	}
+	s.mu.Lock()
+	if err == nil {
+		s.table.committed(int(w.end - j.committed))
+		j.committed = w.end
+	} else {
+		// Keep trying to write, even if nothing changes. After a failed write, the broker refuses pops until a
+		// write succeeds. If only pops caused writes, it would refuse them forever.
+		j.forceWrite = true
+	}
+	j.failed = err
+	s.mu.Unlock()
+	answer(waiters, err)
+
+	s.mu.Lock()
+	j.inFlight = slices.Delete(j.inFlight, 0, 1)
+	close(w.done)
+	s.unlock()
+}
+
+// awaitTurnLocked returns when the next write may begin. It unlocks s.mu while it waits.
+func (s *Service) awaitTurnLocked() {
+	j := &s.journal
+	for len(j.inFlight) > 0 {
+		first, last := j.inFlight[0], j.inFlight[len(j.inFlight)-1]
+		var overlap <-chan time.Time
+		if j.failed == nil && len(s.table.out.buffer) <= maxRepeated {
+			gap := max(minWriteGap, last.began.Sub(first.began)/overlappingWrites)
+			left := gap - time.Since(last.began)
+			if left <= 0 {
+				return
+			}
+			overlap = time.After(left)
 		}
-		j.failed = err
 		s.mu.Unlock()
-		answer(waiters, err)
-		clear(waiters)
-		if err != nil {
-			time.Sleep(failurePause)
+		select {
+		case <-last.done:
+		case <-overlap:
 		}
 		s.mu.Lock()
 	}
-	j.writing = false
-	s.mu.Unlock()
+	if j.failed != nil {
+		s.mu.Unlock()
+		time.Sleep(failurePause)
+		s.mu.Lock()
+	}
 }
 
 // recordLocked appends all unsaved changes of the POP state to the commit log. The returned function blocks until the
@@ -195,7 +266,7 @@ func answer(waiters []Waiter, err error) {
 
 // Close makes the service refuse further changes of the POP state.
 //
-// A goroutine may still be writing earlier changes to the log. The returned function waits until that goroutine has
+// Goroutines may still be writing earlier changes to the log. The returned function waits until they have
 // ended. It may be called before or after the store is closed. Once the store is closed, the wait is short.
 func (s *Service) Close() (wait func()) {
 	s.polls.close()

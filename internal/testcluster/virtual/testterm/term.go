@@ -26,11 +26,16 @@ type Master struct {
 // New returns a Master that passes the change of each record to log. After an error of log the record is refused, and
 // otherwise it is committed at once. If format is nil, the directory has the newest format.
 func New(t testing.TB, format *dataformat.Gate, log func(k *statelog.Kind, change []byte) error) *Master {
+	return WithLog(t, format, logFunc(log))
+}
+
+// WithLog is like New for a log that decides when and how each record ends.
+func WithLog(t testing.TB, format *dataformat.Gate, log statelog.Log) *Master {
 	if format == nil {
 		format = newestFormat(t)
 	}
 	m := new(Master)
-	recorder := statelog.NewRecorder(logFunc(log), netip.AddrPort{})
+	recorder := statelog.NewRecorder(log, netip.AddrPort{})
 	recorder.Start()
 	m.Term = statelog.NewTerm(statelog.TermDeps{Recorder: recorder, Format: format, StartRecording: func() error { return m.StartErr }})
 	m.Begin()
