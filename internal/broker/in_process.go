@@ -12,6 +12,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/produce"
 	"github.com/goddard-mq/goddard/internal/budget"
+	"github.com/goddard-mq/goddard/internal/wire/multisend"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -74,6 +75,23 @@ func (p InProcess) Send(
 		err = &protocol.Error{Code: r.Code, Remark: r.Remark}
 	}
 	return r.Header, err
+}
+
+// SendSeries stores messages in their order, see produce.MergedRequest.Series.
+func (p InProcess) SendSeries(
+	_ context.Context, from netip.AddrPort, h *multisend.Header, messages []multisend.Message,
+) (results []multisend.Result, maybeStored bool, err error) {
+	if err := p.begin(from, sendAccess, "send"); err != nil {
+		return nil, false, err
+	}
+	defer p.b.background.Done()
+	results, err = p.b.sender.SendMerged(p.b.background.Context(), &produce.MergedRequest{
+		Header:   *h,
+		Messages: messages,
+		Series:   true,
+		Addr:     from, Version: protocol.CurrentVersion, Arrived: time.Now(),
+	})
+	return results, false, err
 }
 
 // Pop returns messages, and hides them from other consumers for the invisible time. If there are no messages, it waits

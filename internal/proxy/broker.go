@@ -11,6 +11,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/multisend"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -26,6 +27,11 @@ type Broker interface {
 	Send(
 		ctx context.Context, from netip.AddrPort, req *protocol.SendRequest, body []byte,
 	) (protocol.SendResponse, error)
+	// SendSeries stores messages in their order, and returns a result for each. It declines those that follow a refused
+	// one. An error concerns the whole request, and maybeStored then has the same meaning as with Send.
+	SendSeries(
+		ctx context.Context, from netip.AddrPort, h *multisend.Header, messages []multisend.Message,
+	) (results []multisend.Result, maybeStored bool, err error)
 	// Pop leases messages to the client. It returns no messages if none arrives within the poll time. If ctx ends, Pop
 	// still waits until it is certain which messages it has leased, so that the caller can release them.
 	Pop(ctx context.Context, from netip.AddrPort, req *protocol.PopHeader) (*protocol.PopResult, error)

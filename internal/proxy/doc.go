@@ -26,6 +26,7 @@
 //     translates names.
 //   - intake/send.go is a special decoder for small send requests with one message. The code that is generated from the
 //     protobuf definitions decodes all other requests.
+//   - send_masters.go divides the messages of a send among the broker groups, and keeps their order.
 //   - presence.go tells the brokers which clients are connected.
 //   - renewal.go and reconnect.go extend the invisible time of a message while a push consumer works on it.
 //   - failover.go ends the requests that wait for a hung master, once a new master has been elected.

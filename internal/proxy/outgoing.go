@@ -32,6 +32,11 @@ type outgoing struct {
 	kind     pb.MessageType
 	key      string // messages with the same key go to the same queue
 	keys     string // those of the application, as they are stored
+
+	// These fields have the result of the latest attempt to store the message.
+	broker string
+	sent   protocol.SendResponse
+	err    error
 }
 
 // read checks a message and converts it. The checks have the order and the texts of RocketMQ's proxy.

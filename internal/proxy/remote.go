@@ -17,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/multisend"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -111,14 +112,38 @@ func (r *remote) tell(ctx context.Context, code int32, body any) error {
 
 func (r *remote) Send(
 	ctx context.Context, from netip.AddrPort, req *protocol.SendRequest, body []byte,
-) (h protocol.SendResponse, err error) {
-	var resp *remoting.Command
-	send := &remoting.Command{Code: protocol.SendMessageV2, Header: req, Body: body}
-	router.SetBornHost(send, from)
-	if len(body) < bulkBytes {
-		resp, err = r.call(ctx, send)
+) (protocol.SendResponse, error) {
+	_, h, err := r.send(ctx, from, &remoting.Command{Code: protocol.SendMessageV2, Header: req, Body: body})
+	return h, err
+}
+
+func (r *remote) SendSeries(
+	ctx context.Context, from netip.AddrPort, h *multisend.Header, messages []multisend.Message,
+) (results []multisend.Result, maybeStored bool, err error) {
+	body := multisend.NewSeries()
+	for i := range messages {
+		body = multisend.AppendMessage(body, &messages[i])
+	}
+	resp, common, err := r.send(ctx, from, &remoting.Command{Code: protocol.SendMessages, Header: h, Body: body})
+	if err != nil {
+		return nil, common.MaybeStored, err
+	}
+	results = make([]multisend.Result, len(messages))
+	if err := multisend.DecodeResults(results, resp.Fields, resp.Body); err != nil {
+		return nil, true, fmt.Errorf("response of broker %s: %w", r.name, err)
+	}
+	return results, false, nil
+}
+
+// send sends a request with messages of the client at the address from. It returns the response and its decoded header.
+func (r *remote) send(
+	ctx context.Context, from netip.AddrPort, req *remoting.Command,
+) (resp *remoting.Command, h protocol.SendResponse, err error) {
+	router.SetBornHost(req, from)
+	if len(req.Body) < bulkBytes {
+		resp, err = r.call(ctx, req)
 	} else {
-		resp, err = r.bulk.call(ctx, *r, send)
+		resp, err = r.bulk.call(ctx, *r, req)
 	}
 	if resp != nil {
 		err = cmp.Or(err, h.Decode(resp.Fields))
@@ -126,7 +151,7 @@ func (r *remote) Send(
 	if errors.Is(err, errFormerMaster) {
 		h.MaybeStored = true
 	}
-	return h, err
+	return resp, h, err
 }
 
 // Pop asks the broker for messages. It ignores the context, and waits for the response even if the client has gone.

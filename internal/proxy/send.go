@@ -5,7 +5,7 @@ package proxy
 
 // SendMessage and RecallMessage.
 //
-// The queue that a client has chosen is ignored, as in RocketMQ. The messages of one request are stored one after the other.
+// The queue that a client has chosen is ignored, as in RocketMQ. send_masters.go takes the messages to their masters.
 
 import (
 	"context"
@@ -16,7 +16,6 @@ import (
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
-	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -31,23 +30,20 @@ func (s *service) SendMessage(ctx context.Context, req *pb.SendMessageRequest) (
 	if err != nil {
 		return &pb.SendMessageResponse{Status: statusOf(err)}, nil
 	}
+	s.cluster.store(ctx, from.addr, outgoing)
 	entries := make([]*pb.SendResultEntry, len(outgoing))
-	for i := range outgoing {
-		if err == nil { // a later message must not overtake one that failed
-			entries[i], err = s.send(ctx, from, &outgoing[i])
-		}
-		if err != nil {
-			entries[i] = &pb.SendResultEntry{Status: statusOf(err)}
-		}
+	for i, m := range outgoing {
+		entries[i] = s.entryOf(from, m)
 	}
-	if err == nil && s.sessions.noteSend(from.id, outgoing[0].topic) {
+	status := commonStatus(entries)
+	if status == statusOK && s.sessions.noteSend(from.id, outgoing[0].topic) {
 		s.presence.changed()
 	}
-	return &pb.SendMessageResponse{Status: commonStatus(entries), Entries: entries}, nil
+	return &pb.SendMessageResponse{Status: status, Entries: entries}, nil
 }
 
 // checkSend checks all messages of a request before any is stored.
-func (s *service) checkSend(ctx context.Context, messages []*pb.Message) (from caller, out []outgoing, err error) {
+func (s *service) checkSend(ctx context.Context, messages []*pb.Message) (from caller, out []*outgoing, err error) {
 	if from, err = clientOf(ctx); err != nil {
 		return from, nil, err
 	}
@@ -61,8 +57,8 @@ func (s *service) checkSend(ctx context.Context, messages []*pb.Message) (from c
 	if err := checkTopic(topic); err != nil {
 		return from, nil, err
 	}
-	out = make([]outgoing, len(messages))
-	now, limits, expanded := s.now(), s.messageLimits(ctx, topic, recent), 0
+	out = make([]*outgoing, len(messages))
+	now, limits := s.now(), s.messageLimits(ctx, topic, recent)
 	for i, m := range messages {
 		if m.GetTopic().GetName() != topic {
 			return from, nil, refuse(pb.Code_MESSAGE_CORRUPTED, "topic in message is not same")
@@ -70,6 +66,7 @@ func (s *service) checkSend(ctx context.Context, messages []*pb.Message) (from c
 		if err := s.checkEmpty(ctx, m); err != nil {
 			return from, nil, err
 		}
+		out[i] = new(outgoing)
 		err := out[i].read(m, from, limits, now)
 		if code := statusOf(err).Code; code == pb.Code_MESSAGE_BODY_TOO_LARGE || code == pb.Code_ILLEGAL_DELIVERY_TIME {
 			limits = s.messageLimits(ctx, topic, justNow) // a limit may have been raised for this message
@@ -78,15 +75,14 @@ func (s *service) checkSend(ctx context.Context, messages []*pb.Message) (from c
 		if err != nil {
 			return from, nil, err
 		}
-		expanded = max(expanded, out[i].expanded)
 		if err := s.checkType(ctx, topic, out[i].kind); err != nil {
 			return from, nil, err
 		}
-		if err := s.shardByKeys(ctx, &out[i]); err != nil {
+		if err := s.shardByKeys(ctx, out[i]); err != nil {
 			return from, nil, err
 		}
 	}
-	return from, out, reserve(ctx, expanded) // one body at a time is expanded
+	return from, out, reserve(ctx, storeBytes(out))
 }
 
 // checkEmpty returns an error for a message without a body, unless it deletes a key of a compacted topic.
@@ -133,70 +129,30 @@ func (s *service) checkType(ctx context.Context, topic string, kind pb.MessageTy
 		"topic %s accepts messages of the types %v, not %v: use another topic, or change its attribute message.type", topic, types, kind)
 }
 
-func (s *service) send(ctx context.Context, from caller, m *outgoing) (*pb.SendResultEntry, error) {
-	var sent protocol.SendResponse
-	var broker string
-	var failed []string
-	body := m.storedBody()
-	err := s.cluster.withRoute(ctx, m.topic, func(r *topicRoute) error {
-		var err error
-		if broker, m.header.QueueID, err = s.cluster.queueFor(r, m, failed); err != nil {
-			return err
-		}
-		b, err := s.cluster.master(ctx, r, m.topic, broker)
-		if err == nil {
-			sent, err = b.Send(ctx, from.addr, &m.header, body)
-		}
-		if repeatable(err) && sent.MaybeStored && r.dedup == nil {
-			return refuse(pb.Code_INTERNAL_SERVER_ERROR, "the message may or may not be stored: %s", statusOf(err).Message)
-		}
-		if errors.Is(err, protocol.ErrTopicFull) && slices.Contains(failed, broker) { // No other group is left, and waiting does not help.
-			status := statusOf(err)
-			return refuse(status.Code, "%s", status.Message)
-		}
-		if err != nil {
-			failed = append(failed, broker)
-		}
-		return err
-	})
-	if err != nil {
-		return nil, err
+// entryOf returns the result of a message for the response.
+func (s *service) entryOf(from caller, m *outgoing) *pb.SendResultEntry {
+	if m.err != nil {
+		return &pb.SendResultEntry{Status: statusOf(m.err)}
 	}
-	entry := &pb.SendResultEntry{Status: statusOK, MessageId: m.id, TransactionId: m.id, Offset: sent.QueueOffset, RecallHandle: string(sent.RecallHandle)}
-	if len(sent.Duplicates) > 0 {
-		entry.MessageId = validText(string(sent.TransactionID))
+	entry := &pb.SendResultEntry{
+		Status: statusOK, MessageId: m.id, TransactionId: m.id, Offset: m.sent.QueueOffset, RecallHandle: string(m.sent.RecallHandle),
 	}
-	if m.kind == pb.MessageType_TRANSACTION {
-		id, err := transactionOf(broker, &sent)
-		if err != nil {
-			return nil, fmt.Errorf("response of broker %s: %w", broker, err)
-		}
+	places, err := protocol.ParseSentPlaces(string(m.sent.Duplicates))
+	if len(places) > 0 {
+		entry.MessageId = validText(places[0].FirstID)
+	}
+	if err == nil && m.kind == pb.MessageType_TRANSACTION {
+		var id transactionID
+		id, err = transactionOf(m.broker, &m.sent)
 		entry.TransactionId = id.String()
 		if s.sessions.publishes(from.id, m.topic) {
 			s.presence.changed()
 		}
 	}
-	return entry, nil
-}
-
-// queueFor returns the queue for a message. failed holds the groups of earlier attempts.
-func (c *cluster) queueFor(r *topicRoute, m *outgoing, failed []string) (broker string, id int32, err error) {
-	var ok bool
-	switch {
-	case m.key != "":
-		broker, id, ok = r.queueOfKey(m.key)
-	case r.dedup != nil:
-		home := c.homes.Of(r.dedup, r.dedup.Identity(m.id, m.keys), time.Now())
-		if broker, id, ok = r.queueAt(func(g *brokerGroup) bool { return g.name == home }, r.next); !ok && home != "" {
-			return "", 0, fmt.Errorf("%w: broker group %s, which has the deduplication window for this message, has no master", remoting.ErrNotSent, home)
-		}
-	default:
-		broker, id, ok = r.nextQueue(failed)
+	if err != nil {
+		return &pb.SendResultEntry{Status: statusOf(fmt.Errorf("response of broker %s: %w", m.broker, err))}
 	}
-	if !ok {
-		return "", 0, errNotWritable
-	}
-	return broker, id, nil
+	return entry
 }
 
 func (s *service) RecallMessage(ctx context.Context, req *pb.RecallMessageRequest) (*pb.RecallMessageResponse, error) {

@@ -4,7 +4,7 @@
 // grpcload loads any server that speaks RocketMQ's gRPC protocol, in plain text and with the calls that the official
 // clients make: one message in a send, up to 32 in a receive, one in an ack.
 //
-//	grpcload send    -addr HOST:PORT -topic T -conns C -depth D -size B -secs S [-pid P,P]
+//	grpcload send    -addr HOST:PORT -topic T -conns C -depth D -size B -secs S [-messages M] [-pid P,P]
 //	grpcload receive -addr HOST:PORT -topic T -group G -conns C -depth D -size B -secs S [-n N] [-push] [-pid P,P]
 //	grpcload null    -addr HOST:PORT -size B -secs S    a server that only answers: the ceiling of grpc-go on this machine
 //
@@ -48,6 +48,7 @@ var (
 	size      = flag.Int("size", 1024, "body bytes")
 	secs      = flag.Float64("secs", 10, "seconds")
 	limit     = flag.Int64("n", 0, "end early after so many messages (0: never)")
+	perSend   = flag.Int("messages", 1, "messages per send; the figures count such a send as one message")
 	batch     = flag.Int("max", 32, "messages per receive")
 	invisible = flag.Duration("invisible", time.Hour, "invisible time of received messages")
 	push      = flag.Bool("push", false, "receive as a push consumer, whose messages the server keeps invisible")
@@ -171,7 +172,10 @@ func send() {
 		PubSub: &pb.Settings_Publishing{Publishing: &pb.Publishing{Topics: []*pb.Resource{{Name: *topic}}}}})
 	body := newBody()
 	measure("send", clients, func(ctx context.Context, c *client, t *tally) {
-		request := &pb.SendMessageRequest{Messages: []*pb.Message{newMessage(c.nextQueue(), body)}}
+		request := new(pb.SendMessageRequest)
+		for range *perSend {
+			request.Messages = append(request.Messages, newMessage(c.nextQueue(), body))
+		}
 		start := time.Now()
 		t.add(start, failure(c.SendMessage(ctx, request)))
 	})

@@ -9,6 +9,9 @@ package produce
 // and answers the messages in runs (merged_runs.go).
 
 import (
+	"bytes"
+	"context"
+
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/multisend"
@@ -51,7 +54,7 @@ func (h *Sender) StartMerged(req *MergedRequest, reply MergedReply) error {
 		return refusal
 	}
 	single := Request{Origin: req.Origin}
-	single.OwnClient = true // No other client merges sends.
+	single.OwnClient = true // No other client merges sends, and those of the gRPC endpoint cannot set WAIT.
 	single.ProducerGroup = req.ProducerGroup
 	single.Topic = req.Topic
 	single.BrokerName = req.BrokerName
@@ -89,6 +92,37 @@ func (h *Sender) StartMerged(req *MergedRequest, reply MergedReply) error {
 	results.leave(false)
 	return nil
 }
+
+// SendMerged is like StartMerged, but blocks until all results are known. req.Inline must not be set. If the error is
+// ctx.Err(), the messages may still be stored.
+func (h *Sender) SendMerged(ctx context.Context, req *MergedRequest) ([]multisend.Result, error) {
+	w := &mergedWaiter{results: make([]multisend.Result, 0, len(req.Messages)), done: make(chan struct{})}
+	if err := h.StartMerged(req, w); err != nil {
+		return nil, err
+	}
+	select {
+	case <-w.done:
+		return w.results, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// mergedWaiter is the MergedReply of SendMerged.
+type mergedWaiter struct {
+	results []multisend.Result
+	done    chan struct{}
+}
+
+func (w *mergedWaiter) Add(r *Result) {
+	own := multisend.Result(*r)
+	own.Header.MessageID = bytes.Clone(r.Header.MessageID)
+	own.Header.RecallHandle = bytes.Clone(r.Header.RecallHandle)
+	own.Header.Duplicates = bytes.Clone(r.Header.Duplicates)
+	w.results = append(w.results, own)
+}
+
+func (w *mergedWaiter) Send(bool) { close(w.done) }
 
 // admitMerged makes the first checks on one message of a merged request, and charges the message to the quotas. It
 // returns an error if the message cannot be merged, if a quota is exceeded, or if the broker is overloaded.
