@@ -192,8 +192,8 @@ func (r *recovery) run() (readable, logEnd int64, err error) {
 // checkFiles checks which files exist, and whether the mark can be used.
 func (r *recovery) checkFiles(index *queueIndex) error {
 	if holes := r.log.Files().Gaps(); len(holes) > 0 {
-		return fmt.Errorf("commit log file %s is missing: restore it under the name that its copy has, or move the files before it to another directory to continue without them",
-			segment.BothNames(r.log.Files().Path(holes[0])))
+		return fmt.Errorf("commit log file %s: restore it under the name that its copy has, "+
+			"or move the files before it to another directory to continue without them", segment.Missing(r.log.Files().Path(holes[0])))
 	}
 	first, logEnd, ok := r.log.Files().Range()
 	if err := r.checkLogBegin(first); err != nil {

@@ -104,7 +104,7 @@ func (l *Log) gap(file *RunFile, next int64) *Piece {
 	case file.Size < l.FileSize:
 		return &Piece{Kind: MissingPiece, File: file, Offset: end, Size: next - end, Reason: short}
 	}
-	return &Piece{Kind: MissingPiece, Offset: end, Size: next - end, Reason: "files are missing, first " + segment.BothNames(segment.Name(end))}
+	return &Piece{Kind: MissingPiece, Offset: end, Size: next - end, Reason: "the file " + segment.Missing(segment.Name(end))}
 }
 
 // walker reads a file of the log.

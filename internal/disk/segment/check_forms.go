@@ -109,8 +109,8 @@ func compareForms(fsys vfs.FS, path string) error {
 	return nil
 }
 
-// BothNames returns the two names that the log file at a path can have, for the error that it is missing.
-func BothNames(path string) string {
+// Missing returns the statement that the log file at a path exists under neither of its two names.
+func Missing(path string) string {
 	plain := strings.TrimSuffix(path, compressedSuffix)
-	return plain + " or " + plain + compressedSuffix
+	return plain + " is missing, also with the suffix " + compressedSuffix
 }
