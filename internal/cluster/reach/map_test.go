@@ -182,6 +182,16 @@ func TestFlappingLinkIsBrokenWithoutABreak(t *testing.T) {
 	}
 }
 
+func TestEarlierOutageDoesNotHideAFlappingLink(t *testing.T) {
+	t.Parallel()
+	c := newCluster("abc")
+	c.flap(between("c", "ab"), 10*time.Second, time.Second, 1)
+	c.flap(between("a", "b"), 2*time.Second, 3*time.Second, 4)
+	if got := c.brokenAt("c"); got != "ab ba" {
+		t.Errorf("broken: %q", got)
+	}
+}
+
 func TestStallCountsOnceInAnyOrderOfItsProbes(t *testing.T) {
 	t.Parallel()
 	// Each stall holds back three probes, which began at these seconds. Only the last one is still in time.

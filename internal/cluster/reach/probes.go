@@ -23,6 +23,8 @@ const (
 	// A link flaps while it has had flapStalls stalls within flapWindow.
 	flapStalls = 3
 	flapWindow = 30 * time.Second
+	// outageAfter is the duration from which a single stall counts as an outage, and not as a sign of overload.
+	outageAfter = 2 * silence
 )
 
 // Probe is the result of one request to another server.
@@ -48,6 +50,16 @@ func (p *peer) answers(now time.Time) bool { return p != nil && now.Sub(p.answer
 func (p *peer) hasResumed() bool { return p.resumed.After(p.stalls[flapStalls-1]) }
 
 func (p *peer) flaps(now time.Time) bool { return now.Sub(p.stalls[0]) <= flapWindow }
+
+// isLate reports whether a probe was late within steadyFor.
+func (p *peer) isLate(now time.Time) bool { return now.Sub(p.late) <= steadyFor }
+
+// wasLate reports whether a probe was late within flapWindow, other than during one long outage.
+func (p *peer) wasLate(now time.Time) bool {
+	last, previous := p.stalls[flapStalls-1], p.stalls[flapStalls-2]
+	oneOutage := p.late.Sub(last) >= outageAfter && now.Sub(previous) > flapWindow
+	return now.Sub(p.late) <= flapWindow && !oneOutage
+}
 
 // Note stores the result of a probe of another server.
 func (m *Map) Note(server string, probe Probe) {
@@ -80,14 +92,14 @@ func (p *peer) noteLate(probe Probe) {
 	}
 }
 
-// steady reports whether at least half of the servers that answer have never been late within the given time. If not,
+// steady reports whether at least half of the servers that answer are not late by the given rule. If not,
 // the cause is probably an overload of this machine or of all machines, and says nothing about any one link.
-func (m *Map) steady(now time.Time, within time.Duration) bool {
+func (m *Map) steady(now time.Time, isLate func(*peer, time.Time) bool) bool {
 	answering, late := 0, 0
 	for _, p := range m.peers {
 		if p.answers(now) {
 			answering++
-			if now.Sub(p.late) <= within {
+			if isLate(p, now) {
 				late++
 			}
 		}
@@ -98,7 +110,7 @@ func (m *Map) steady(now time.Time, within time.Duration) bool {
 // unsteady reports whether a server is known to find most of its own links late.
 func (m *Map) unsteady(now time.Time, server string) bool {
 	if server == m.self {
-		return !m.steady(now, steadyFor)
+		return !m.steady(now, (*peer).isLate)
 	}
 	p := m.peers[server]
 	return p.answers(now) && p.report.Unsteady
@@ -107,15 +119,15 @@ func (m *Map) unsteady(now time.Time, server string) bool {
 // Report returns what this server tells the others about its links. It sets the fields Probes, Unsteady and Unreached.
 func (m *Map) Report(now time.Time) protocol.LinkReport {
 	unreached, known := m.ownUnreached(now)
-	return protocol.LinkReport{Probes: known, Unsteady: !m.steady(now, steadyFor), Unreached: strings.Join(unreached, ";")}
+	return protocol.LinkReport{Probes: known, Unsteady: !m.steady(now, (*peer).isLate), Unreached: strings.Join(unreached, ";")}
 }
 
 // ownUnreached returns the servers that this server does not reach. known is false if it cannot tell at present.
 func (m *Map) ownUnreached(now time.Time) (servers []string, known bool) {
-	if len(m.servers) == 0 || now.Sub(m.probed) > silence || !m.steady(now, steadyFor) {
+	if len(m.servers) == 0 || now.Sub(m.probed) > silence || !m.steady(now, (*peer).isLate) {
 		return nil, false
 	}
-	stallsCount := m.steady(now, flapWindow)
+	stallsCount := m.steady(now, (*peer).wasLate)
 	for _, server := range m.servers {
 		if p := m.peers[server]; server != m.self && (!p.answers(now) || stallsCount && p.flaps(now)) {
 			servers = append(servers, server)

@@ -55,8 +55,6 @@ const (
 	sendTimeout = 3 * time.Second
 	// stallMemory is how long masters remember that a slave has made them wait.
 	stallMemory = time.Minute
-	// probeMemory is how long servers remember that a probe was late.
-	probeMemory = 30 * time.Second
 )
 
 func (w *world) judgeLink(from, to *server, fault linkFault) {
@@ -66,26 +64,24 @@ func (w *world) judgeLink(from, to *server, fault linkFault) {
 		case err == nil:
 			return nil
 		case w.replicatesBetween(from, to):
-			return w.awaitBlame(from, to, stallMemory, err)
+			return w.awaitBlame(from, to, err)
 		case fault.probedIn == 0:
 			w.logf("the link carries no replication, so no finding needs to name it")
 			return nil
-		case fault.probedIn == recoveryTime: // A cut is found whatever has happened before.
-			return w.statusNames(from, to)
 		}
 		w.sleep(fault.probedIn - recoveryTime)
-		return w.awaitBlame(from, to, probeMemory, w.statusNames(from, to))
+		return w.statusNames(from, to)
 	})
 }
 
 // awaitBlame returns the error unnamed, unless an earlier fault explains it, and a finding names the link when that fault
-// is forgotten. While the servers remember stalls on many links, they assume a common cause, and blame nobody.
-func (w *world) awaitBlame(from, to *server, memory time.Duration, unnamed error) error {
+// is forgotten. While the controllers remember stalls on many links, they assume a common cause, and blame nobody.
+func (w *world) awaitBlame(from, to *server, unnamed error) error {
 	var forgotten time.Time
 	w.model.locked(func() {
 		for _, earlier := range w.model.faults {
 			if !earlier.to.IsZero() && earlier.to.Before(time.Now()) {
-				forgotten = earlier.to.Add(memory + recoveryTime)
+				forgotten = earlier.to.Add(stallMemory + recoveryTime)
 			}
 		}
 	})
