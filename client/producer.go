@@ -14,6 +14,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/transport/bornhost"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -242,7 +243,9 @@ func (p *Producer) sendAndWait(ctx context.Context, m *Message, q Queue) (SendRe
 	concurrent := p.waitingSends.Add(1)
 	defer p.waitingSends.Add(-1)
 	if q == (Queue{}) && p.mergesSend(int(concurrent)) {
-		return p.sendMerged(ctx, m)
+		if _, relayed := bornhost.FromContext(ctx); !relayed { // A merged request has one born host.
+			return p.sendMerged(ctx, m)
+		}
 	}
 	o, err := p.cfg.outgoing(m, time.Now())
 	if err != nil {
@@ -527,7 +530,11 @@ func (p *Producer) sendOnce(
 		p.merger.awaitWritten()
 		t.begin = time.Now()
 	}
-	resp, err := p.s.finishTrip(ctx, deadline, t, o.command(q))
+	req := o.command(q)
+	if host, relayed := bornhost.FromContext(ctx); relayed {
+		bornhost.Set(req, host)
+	}
+	resp, err := p.s.finishTrip(ctx, deadline, t, req)
 	addr := t.addr
 	took := time.Since(t.begin)
 	var res SendResult

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/goddard-mq/goddard/internal/access/activity"
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/access/quota"
 	"github.com/goddard-mq/goddard/internal/budget"
@@ -303,6 +304,7 @@ func (f *fetching) convert(ctx context.Context, q *multiread.Queue, r *multiread
 		return []byte{}, nil
 	}
 	f.conn.server.metrics.fetched.Add(float64(count))
+	f.call.Actor.Add(activity.Read, []byte(q.Topic), count)
 	if pass := f.passes[q.Topic]; pass != nil && pass.LimitsReads() {
 		pass.Delivered(w.Len(), time.Now())
 	}

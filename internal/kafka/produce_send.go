@@ -11,10 +11,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/goddard-mq/goddard/internal/access/router"
+	"github.com/goddard-mq/goddard/internal/access/activity"
 	"github.com/goddard-mq/goddard/internal/admin/numbering"
 	"github.com/goddard-mq/goddard/internal/kafka/backend"
 	"github.com/goddard-mq/goddard/internal/parallel"
+	"github.com/goddard-mq/goddard/internal/transport/bornhost"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -78,6 +79,7 @@ func (p *production) finish(s *sending) {
 	switch {
 	case s.err == nil:
 		p.conn.server.metrics.produced.Add(float64(s.count))
+		call.Actor.Add(activity.Send, []byte(s.topic.Name), int(s.count))
 	case s.request.silent: // A closed connection is the only sign of a failure for a producer with acks=0.
 		p.conn.fault = refusef("%s with acks=0: %w", call.Request, s.err)
 	}
@@ -209,7 +211,7 @@ func (s *sending) ask(ctx context.Context, body []byte, mayOvertake bool) (resul
 	if mayOvertake {
 		req.Fields.Add(sequence.FieldMayOvertake, "true")
 	}
-	router.SetBornHost(req, call.Addr)
+	bornhost.Set(req, call.Addr)
 	resp, err := call.Cluster.Ask(ctx, s.queue.Broker, req)
 	if resp != nil {
 		if err := result.Decode(resp.Fields); err != nil {

@@ -23,7 +23,7 @@ import (
 
 // AccessConfig turns access control on.
 type AccessConfig struct {
-	Guard auth.Config // the node sets Cluster, Keyed, Logger and OnRefusal
+	Guard auth.Config // the node sets Cluster, Keyed, Logger, Activity and OnRefusal
 	// Plain has the files of ACL 1; nil: none are read. In log-only mode they may be missing or broken.
 	Plain *auth.PlainFiles
 	// Stored is set if the users in the metadata are the main source. A slave without controllers copies them from its master then.
@@ -54,6 +54,10 @@ func (n *node) openAccess() error {
 			cfg.Cluster = b.Identity.Cluster
 		}
 		cfg.OnRefusal, cfg.Now = n.auditRefusal, n.now
+		if n.cfg.learnsUsers() {
+			n.brokerUsers = auth.NewBrokerUsers(cfg)
+		}
+		cfg.Activity = n.openActivity()
 		guard = auth.NewGuard(cfg)
 		if err := n.readPlain(guard); err != nil {
 			return err
@@ -61,9 +65,6 @@ func (n *node) openAccess() error {
 		n.registry.MustRegister(metrics.AccessRefusals(guard.RefusalCount))
 		n.background("access control", guard.Run)
 		n.closeReplication()
-		if n.cfg.learnsUsers() {
-			n.brokerUsers = auth.NewBrokerUsers(cfg)
-		}
 	}
 	n.users = auth.NewDirectory(auth.DirectoryConfig{Store: n.metadata, Guard: guard, Logger: n.log, OnChange: n.auditUser, AllowLocalAdmin: n.cfg.AllowLocalAdmin})
 	n.background("users", n.users.Run)

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
@@ -17,6 +18,9 @@ import (
 
 // copyInterval is the time between two requests for the users.
 const copyInterval = 2 * time.Second
+
+// passedRows is the number of rows of activity that fit into such a request.
+const passedRows = 1000
 
 // copyUsers replaces the users of this process with those of a broker, at intervals: a slave without controllers asks its master, and a
 // proxy that runs alone asks any master. While the broker does not answer, the last users stay.
@@ -36,13 +40,17 @@ func (n *node) copyUsers(ctx context.Context) error {
 	}
 	defer func() { _ = a.Close() }()
 	var failed faultlog.Fault
-	var reported time.Time // The master knows the uses of keys until then. Nobody can ask a proxy that runs alone.
+	guard := n.users.Guard()
 	for ; ctx.Err() == nil; sleep.For(ctx, copyInterval) {
-		began := n.now()
-		users, err := accessadmin.CopyUsers(ctx, a, from, n.users.Guard().Use(reported))
+		use := auth.Use{Refused: guard.RefusedGroups()}
+		if n.cfg.passesActivity() {
+			use.Rows = guard.Activity().Take(passedRows)
+		}
+		users, err := accessadmin.CopyUsers(ctx, a, from, use)
 		if err == nil {
-			reported = began.Add(-copyInterval)
 			err = n.users.ReplaceAll(ctx, users)
+		} else {
+			guard.Activity().AddRows(use.Rows)
 		}
 		// If the master does not hand out its users, waiting for them is of no use.
 		if err == nil || protocol.HasCode(err, protocol.NoPermission, protocol.RequestCodeNotSupported) {

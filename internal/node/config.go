@@ -52,6 +52,8 @@ type Config struct {
 	MetadataDir string
 	// AuditDir is where the process keeps its audit log. "": it has none, except that of the console.
 	AuditDir string
+	// ActivityDir is where the process keeps the activity of users. "": in memory.
+	ActivityDir string
 	// EventsFile is where the process keeps its events. "": in memory.
 	EventsFile string
 	// JudgeEvery is the time between two searches for findings, see package judge. 0: the process searches for none.

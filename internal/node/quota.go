@@ -6,6 +6,7 @@ package node
 import (
 	"slices"
 
+	"github.com/goddard-mq/goddard/internal/access/activity/activityroute"
 	"github.com/goddard-mq/goddard/internal/access/audit/auditroute"
 	"github.com/goddard-mq/goddard/internal/access/quota"
 	"github.com/goddard-mq/goddard/internal/access/quota/quotaroute"
@@ -21,11 +22,13 @@ func (n *node) openQuotas() {
 
 // decorate wraps the request handler in r, and adds these steps:
 //   - Quotas limit the requests.
+//   - With access control, the messages that each user sends and gets are counted.
 //   - The audit log, if enabled, records the requests.
 //   - While this cluster is a mirror of another cluster, changes to the name server's topic routes and key-value
 //     settings are refused.
 func (n *node) decorate(gate router.Gate, r router.Route) router.Route {
-	r = quotaroute.Limit(n.quotas, gate, n.mirror.RestrictNameServer(r))
+	r = activityroute.Count(gate, n.mirror.RestrictNameServer(r))
+	r = quotaroute.Limit(n.quotas, gate, r)
 	if n.audit == nil {
 		return r
 	}

@@ -22,6 +22,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
+	"github.com/goddard-mq/goddard/internal/access/activity"
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/proxy/intake"
 	"github.com/goddard-mq/goddard/internal/sleep"
@@ -133,13 +134,26 @@ func Needs() map[string]string {
 	return needs
 }
 
-// userKey is a context key. Its value is the name of the call's authenticated user.
-type userKey struct{}
+// login is the authenticated caller of a call. It is zero if there is none.
+type login struct {
+	user  string
+	actor activity.Actor
+}
+
+// loginKey is the context key of the login.
+type loginKey struct{}
+
+func loginOf(ctx context.Context) login {
+	l, _ := ctx.Value(loginKey{}).(login)
+	return l
+}
 
 // userOf returns the authenticated user of a call, or "" if there is none.
-func userOf(ctx context.Context) string {
-	user, _ := ctx.Value(userKey{}).(string)
-	return user
+func userOf(ctx context.Context) string { return loginOf(ctx).user }
+
+// recordActivity adds messages to the activity of the user of a call.
+func recordActivity(ctx context.Context, action activity.Action, topic *pb.Resource, messages int) {
+	loginOf(ctx).actor.Add(action, []byte(topic.GetName()), messages)
 }
 
 // cancelKey is the context key of the context.CancelFunc that interrupts a telemetry stream.
@@ -176,17 +190,17 @@ func (s *service) authenticate(ctx context.Context, method string) error {
 	return nil
 }
 
-// admit checks that the caller has the rights for the gRPC request req, and returns the caller's user name.
+// admit checks that the caller has the rights for the gRPC request req, and returns the caller's login.
 //
 // If req has arrived on a gRPC stream, pass that stream too, and otherwise nil. The server closes the stream if the
 // caller later loses one of the rights that were checked here.
 //
 // admit is also called when a client opens a stream, before the client has sent a request on it. req is then nil, and
 // admit does not check rights on topics and consumer groups.
-func (s *service) admit(ctx context.Context, method string, req any, stream auth.Conn) (user string, err error) {
+func (s *service) admit(ctx context.Context, method string, req any, stream auth.Conn) (login, error) {
 	anonymous, unchecked := s.guard.Exempt(method[1:])
 	if anonymous {
-		return "", nil
+		return login{}, nil
 	}
 	name := path.Base(method)
 	k := s.beginCheck(ctx, name)
@@ -199,18 +213,18 @@ func (s *service) admit(ctx context.Context, method string, req any, stream auth
 	} else if req != nil && !unchecked {
 		rights.require(k, req)
 	}
-	user = k.User()
+	user, actor := k.User(), k.Actor()
 	if err := k.End(); err != nil {
-		return "", unauthorized(err)
+		return login{}, unauthorized(err)
 	}
 	// Refuse a client id that another user is using. The proxy finds a client's session by that id, so the caller would
 	// get access to the other user's receipt handles and telemetry stream.
 	session := s.sessions.find(headerOf(ctx, headerClientID))
 	if session != nil && session.client().user != user && !s.guard.LogOnly() {
-		return "", refuse(pb.Code_UNAUTHORIZED, "another user has a client with this id")
+		return login{}, refuse(pb.Code_UNAUTHORIZED, "another user has a client with this id")
 	}
 	connectionOf(ctx).SetUser(user)
-	return user, nil
+	return login{user, actor}, nil
 }
 
 // errLoadingUsers is the error for a call that arrives before the server has loaded its users. The server cannot check
@@ -245,9 +259,9 @@ func refusedResponse(method string, err error) proto.Message {
 func (s *service) guardUnary(
 	ctx context.Context, req any, info *grpc.UnaryServerInfo, handle grpc.UnaryHandler,
 ) (any, error) {
-	user, err := s.admit(ctx, info.FullMethod, req, nil)
+	who, err := s.admit(ctx, info.FullMethod, req, nil)
 	if err == nil {
-		return handle(context.WithValue(ctx, userKey{}, user), req)
+		return handle(context.WithValue(ctx, loginKey{}, who), req)
 	}
 	return refusedUnary(info.FullMethod, req, err), nil
 }
@@ -310,10 +324,10 @@ func (s *service) guardStream(
 	service any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler,
 ) error {
 	g := &guardedStream{ServerStream: stream, service: s, method: info.FullMethod}
-	user, err := s.admit(stream.Context(), g.method, nil, nil)
+	who, err := s.admit(stream.Context(), g.method, nil, nil)
 	g.refused = err
 	if err == nil {
-		g.ctx, g.cancel = context.WithCancel(context.WithValue(stream.Context(), userKey{}, user))
+		g.ctx, g.cancel = context.WithCancel(context.WithValue(stream.Context(), loginKey{}, who))
 		defer s.guard.Forget(g)
 		defer g.cancel()
 		err = handle(service, g)

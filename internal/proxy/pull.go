@@ -15,6 +15,7 @@ import (
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/grpc"
 
+	"github.com/goddard-mq/goddard/internal/access/activity"
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/budget/metered"
 	"github.com/goddard-mq/goddard/internal/proxy/outlet"
@@ -120,6 +121,7 @@ func (s *service) PullMessage(req *pb.PullMessageRequest, stream grpc.ServerStre
 	if err := out.Send(&pb.PullMessageResponse{Content: &pb.PullMessageResponse_Status{Status: statusOf(err)}}, nil); err != nil || next < 0 {
 		return err
 	}
+	recordActivity(ctx, activity.Read, req.MessageQueue.GetTopic(), len(records))
 	for i := range records {
 		m, expanded, err := incomingWithin(ctx, repeated(req.MessageQueue.Topic), &records[i], languageOf(ctx))
 		if err == nil {

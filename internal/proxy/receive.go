@@ -18,6 +18,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/goddard-mq/goddard/internal/access/activity"
 	"github.com/goddard-mq/goddard/internal/budget/metered"
 	"github.com/goddard-mq/goddard/internal/proxy/outlet"
 	"github.com/goddard-mq/goddard/internal/sleep"
@@ -61,6 +62,7 @@ func (s *service) ReceiveMessage(req *pb.ReceiveMessageRequest, stream grpc.Serv
 	status := statusOf(err)
 	s.responses.WithLabelValues("ReceiveMessage", status.Code.String()).Inc()
 	written, err := r.write(ctx, out, status, req.MessageQueue.GetTopic(), taken)
+	recordActivity(ctx, activity.Read, req.MessageQueue.GetTopic(), written)
 	if err == nil {
 		return nil
 	}

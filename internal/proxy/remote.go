@@ -11,7 +11,7 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/access/router"
+	"github.com/goddard-mq/goddard/internal/transport/bornhost"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/transport/response"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -139,7 +139,7 @@ func (r *remote) SendSeries(
 func (r *remote) send(
 	ctx context.Context, from netip.AddrPort, req *remoting.Command,
 ) (resp *remoting.Command, h protocol.SendResponse, err error) {
-	router.SetBornHost(req, from)
+	bornhost.Set(req, from)
 	if len(req.Body) < bulkBytes {
 		resp, err = r.call(ctx, req)
 	} else {

@@ -16,6 +16,7 @@ import (
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
+	"github.com/goddard-mq/goddard/internal/access/activity"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -32,9 +33,14 @@ func (s *service) SendMessage(ctx context.Context, req *pb.SendMessageRequest) (
 	}
 	s.cluster.store(ctx, from.addr, outgoing)
 	entries := make([]*pb.SendResultEntry, len(outgoing))
+	stored := 0
 	for i, m := range outgoing {
 		entries[i] = s.entryOf(from, m)
+		if entries[i].Status.GetCode() == pb.Code_OK {
+			stored++
+		}
 	}
+	recordActivity(ctx, activity.Send, req.Messages[0].Topic, stored)
 	status := commonStatus(entries)
 	if status == statusOK && s.sessions.noteSend(from.id, outgoing[0].topic) {
 		s.presence.changed()

@@ -13,9 +13,10 @@ import (
 // InPlace holds records that a read has left in the files of the log, so that the kernel can copy them to a socket. Only their headers are checked.
 // The zero value is empty.
 type InPlace struct {
-	files *segment.Files
-	parts []filePart
-	size  int
+	files   *segment.Files
+	parts   []filePart
+	size    int
+	records int
 }
 
 // filePart is a run of records in one file.
@@ -51,6 +52,9 @@ func (p *InPlace) Len() int {
 	}
 	return p.size
 }
+
+// Records returns the number of records.
+func (p *InPlace) Records() int { return p.records }
 
 // SendTo writes the records to a non-blocking socket, as far as that works without waiting for the peer, and returns the number of bytes.
 func (p *InPlace) SendTo(socket uintptr) (sent int) {
@@ -95,6 +99,7 @@ func (x *reading) leaveInPlace(u consumequeue.Unit, n int64, checkTags bool) boo
 	}
 	p.parts = appendPart(p.parts, filePart{u.PhysicalOffset, int(u.Size)}, files)
 	p.files, p.size = files, p.size+int(u.Size)
+	p.records++
 	x.lastRecordMissing, x.res.Count, x.res.Bytes = false, x.res.Count+u.Messages(), x.res.Bytes+int(u.Size)
 	return true
 }

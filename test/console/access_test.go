@@ -41,9 +41,9 @@ func (b *browser) takeKey() string {
 
 // TestAccess manages a user in each language, and checks the effect of each step with a client.
 func TestAccess(t *testing.T) {
-	for lang, words := range map[string]struct{ allowed, refused, exists, noQuotas, lockedOut string }{
-		"en": {"Allowed.", "Refused.", "exists already", "no quotas", "is locked out"},
-		"zh": {"允许。", "拒绝。", "已存在", "暂无配额", "请联系管理员"},
+	for lang, words := range map[string]struct{ allowed, refused, exists, noQuotas, lockedOut, ended, sent string }{
+		"en": {"Allowed.", "Refused.", "exists already", "no quotas", "is locked out", "ended key", "sent"},
+		"zh": {"允许。", "拒绝。", "已存在", "暂无配额", "请联系管理员", "已失效的密钥", "发送"},
 	} {
 		t.Run(lang, func(t *testing.T) {
 			s := startServer(t, nil, "--auth")
@@ -88,6 +88,12 @@ func TestAccess(t *testing.T) {
 			b.find("#retire .lost", "127.0.0.1")
 			b.save()
 			expect("the ended key", first, false)
+			b.find("#activity .badge", words.ended)
+			b.follow("#activity .head a", "")
+			b.find("#activity td", "orders")
+			b.find("#activity td", words.sent)
+			b.screenshot("activity-"+lang, false)
+			b.open("/access/shop")
 			for _, disabled := range []bool{true, false} {
 				dialog("change")
 				b.set("disabled", fmt.Sprint(disabled))

@@ -84,6 +84,7 @@ func shownTexts(t *testing.T) []string {
 	files = append(files, "../../internal/admin/replay/replay.go", "../../internal/admin/replay/refusal.go")
 	files = append(files, "../../internal/broker/upkeep/lossguard/order.go", "../../internal/broker/view/faults/checks.go")
 	files = append(files, "../../internal/admin/messagesearch/report.go", "../../internal/admin/messagesearch/hints.go")
+	files = append(files, "../../internal/admin/diagnosis/activity.go")
 	for _, name := range slices.Concat(files, rules, []string{"../../internal/admin/clusteradmin/outage.go", "../../internal/admin/clusteradmin/impairment.go"}) {
 		if !strings.HasSuffix(name, "_test.go") {
 			data, err := os.ReadFile(name)

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/goddard-mq/goddard/internal/access/activity"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -20,6 +21,7 @@ type Caller struct {
 	Addr   netip.AddrPort
 	HasKey bool   // has presented the cluster key
 	User   string // who has been authenticated; "": nobody
+	KeyID  string // identifies the key with which User has logged in, for the record of activity; "": none
 	// Relayed is set if Addr is that of a server that has forwarded the request, and that of the client is not known.
 	Relayed bool
 }
@@ -135,6 +137,12 @@ func (k *Check) accept(a *account) {
 	k.free = k.free || a.Role == Admin
 }
 
+// logIn accepts a caller that has just proved who it is, and records that.
+func (k *Check) logIn(a *account) {
+	k.accept(a)
+	k.Actor().Add(activity.Login, nil, 0)
+}
+
 // Signed authenticates a request of the remoting protocol. It does nothing if the caller is authenticated already, or if the request has
 // no access key.
 func (k *Check) Signed(fields header.Fields, body []byte) {
@@ -173,14 +181,13 @@ func (k *Check) authenticate(name []byte, signedWith func(*secret) bool) {
 	}
 	for _, s := range a.secrets {
 		if signedWith(s) {
-			s.clients.add(k.login.source(), k.guard.cfg.Now())
-			k.login.secret = s.text
-			k.accept(a)
+			k.login.secret, k.login.KeyID = s.text, s.id
+			k.logIn(a)
 			return
 		}
 	}
 	if k.login.byAddress = !k.login.Relayed && a.trusted.has(k.login.source()); k.login.byAddress {
-		k.accept(a)
+		k.logIn(a)
 		return
 	}
 	k.failure = badSignature
@@ -196,7 +203,7 @@ func (k *Check) Certified(name string) {
 	if a := k.lookUp([]byte(name)); a != nil && a.ofServers {
 		k.failure = string(protocol.UnknownUser(a.Name)) + ". The name is reserved for servers, and no certificate stands for it."
 	} else if a != nil {
-		k.accept(a)
+		k.logIn(a)
 	}
 }
 

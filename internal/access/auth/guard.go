@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/access/activity"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 	"github.com/goddard-mq/goddard/internal/vsync"
@@ -37,6 +38,7 @@ type Config struct {
 	// Keyed is true if all connections between servers are authenticated with the cluster key.
 	Keyed bool
 
+	Activity  *activity.Log    // if nil, nothing is recorded
 	Logger    *slog.Logger     // if nil, nothing is logged
 	OnRefusal func(Refusal)    // called for each refusal; may be nil, and must not block
 	Now       func() time.Time // the clock by which keys expire; if nil, time.Now
@@ -54,7 +56,6 @@ type Guard struct {
 	brokers  vsync.Map // the set of the RetryTopics of this process's brokers
 	refusals refusals
 	members  members
-	began    time.Time
 	refused  atomic.Int64
 	loading  atomic.Bool // see SetLoading
 
@@ -71,10 +72,9 @@ func NewGuard(cfg Config) *Guard {
 		cfg.Now = time.Now
 	}
 	g := &Guard{
-		cfg:   cfg,
-		began: cfg.Now(),
-		log:   cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)),
-		own:   signing.Credentials{AccessKey: ServerUser, SecretKey: NewSecret()},
+		cfg: cfg,
+		log: cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)),
+		own: signing.Credentials{AccessKey: ServerUser, SecretKey: NewSecret()},
 	}
 	g.refusals.counts = map[Refusal]*RefusalCount{}
 	g.SetUsers(nil)
@@ -203,9 +203,7 @@ func (g *Guard) publishLocked(next *rules, names []string) {
 		if a == nil {
 			continue
 		}
-		if current := g.rules.Load(); current != nil {
-			a.keepClients(current.accounts.get([]byte(name)))
-		}
+		a.recordIn(g.cfg.Activity)
 		for _, k := range a.Keys {
 			if k.Expires.After(now) && (next.expires.IsZero() || k.Expires.Before(next.expires)) {
 				next.expires = k.Expires

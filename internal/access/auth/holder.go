@@ -122,7 +122,9 @@ func (h *holder) followKeysLocked(now *rules) {
 			continue
 		}
 		for l := range h.rights {
-			if l.Caller == old.Caller && a.secret(l.secret) != nil {
+			caller := l.Caller
+			caller.KeyID = old.KeyID
+			if caller == old.Caller && a.secret(l.secret) != nil {
 				maps.Copy(h.rights[l], rights)
 				delete(h.rights, old)
 				break

@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"testing"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/access/activity"
 )
 
 // consume checks a pull of a group, and returns the result. conn may be nil.
@@ -34,33 +36,20 @@ func hostNumber(n int) netip.AddrPort {
 
 func TestUseFollowsItsKey(t *testing.T) {
 	t.Parallel()
-	g := guardOf(shopWith("old")...)
+	log := activity.New(activity.Config{Now: time.Now})
+	g := NewGuard(Config{Activity: log})
+	g.SetUsers(shopWith("old"))
 	_ = consume(g, hostNumber(1), "old", "billing", nil)
 	_ = consume(g, hostNumber(2), "wrong", "billing", nil)
-	behind := g.Use(time.Time{}) // by a server that has not learned of the new key
-	g.SetUsers(shopWith("new", "old"))
-	other := guardOf(shopWith("new", "old")...)
-	other.AddUse(behind)
-	for _, guard := range []*Guard{g, other} {
-		keys := guard.Use(time.Time{}).Keys
-		if len(keys) != 1 || keys[0].Index != 1 || len(keys[0].Clients) != 1 || keys[0].Clients[0].Host() != "10.9.0.1" {
-			t.Errorf("want one use of the old key, got %+v", keys)
+	for wantIndex, users := range map[int][]User{1: shopWith("new", "old"), -1: shopWith("new")} {
+		g.SetUsers(users)
+		rows := log.Answer(activity.Query{LastUse: true}).Rows
+		if len(rows) != 1 || rows[0].HostText() != "10.9.0.1" {
+			t.Fatalf("want one use of the old key, got %+v", rows)
 		}
-	}
-}
-
-func TestHostsBeyondTheLimitStillCountAsUse(t *testing.T) {
-	t.Parallel()
-	now := time.Unix(1e9, 0)
-	g := NewGuard(Config{Now: func() time.Time { return now }})
-	g.SetUsers(shopWith("key"))
-	for n := range 3 * maxKeyClients {
-		now = now.Add(100 * time.Millisecond)
-		_ = consume(g, hostNumber(n), "key", "billing", nil)
-	}
-	clients := g.Use(time.Time{}).Keys[0].Clients
-	if len(clients) > maxKeyClients+1 || !clients[0].Last.Equal(now) {
-		t.Errorf("%d hosts, and the last use is %v instead of %v", len(clients), clients[0].Last, now)
+		if index, _ := g.FindKey("shop", rows[0].Key); index != wantIndex {
+			t.Errorf("the key has the index %d, want %d", index, wantIndex)
+		}
 	}
 }
 

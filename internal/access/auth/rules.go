@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/access/activity"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -28,7 +29,8 @@ type account struct {
 	trusted addresses
 	// ofServers is set if the account has the role admin only because servers sign with its key. Its name alone proves nothing.
 	ofServers bool
-	namespace string // to which the user is confined, or ""
+	namespace string         // to which the user is confined, or ""
+	actor     activity.Actor // records what the user does without a key
 
 	named    map[string][]*rule // rules without a prefix, in order
 	patterns []*rule            // the others, in order
@@ -55,9 +57,9 @@ const (
 // newAccount leaves out keys that have expired.
 func newAccount(u User, now time.Time) *account {
 	a := &account{User: u, named: map[string][]*rule{}}
-	for _, k := range u.Keys {
+	for i, k := range u.Keys {
 		if k.Secret != "" && (k.Expires.IsZero() || k.Expires.After(now)) {
-			a.secrets = append(a.secrets, newSecret(k.Secret))
+			a.secrets = append(a.secrets, newSecret(k.Secret, i))
 		}
 	}
 	a.trusted, _ = parseAddresses(u.Trusted) // checked when the file was read

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/goddard-mq/goddard/internal/access/activity"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -20,7 +21,9 @@ import (
 type secret struct {
 	text    string
 	signers sync.Pool
-	clients *keyClients
+	id      string // see keyID
+	index   int    // in User.Keys
+	actor   activity.Actor
 }
 
 type signer struct {
@@ -31,8 +34,8 @@ type signer struct {
 	encoded [28]byte
 }
 
-func newSecret(text string) *secret {
-	s := &secret{text: text, clients: new(keyClients)}
+func newSecret(text string, index int) *secret {
+	s := &secret{text: text, id: keyID(text), index: index}
 	s.signers.New = func() any { return &signer{mac: hmac.New(sha1.New, []byte(text))} }
 	return s
 }

@@ -35,6 +35,6 @@
 // They then send their requests with the identity of a server of the cluster, so the brokers do not check the caller's
 // rights again.
 //
-// Gate.Decorate wraps the handlers with quotas and the audit log (node/quota.go). A slave that forwards a request does
-// not run the handler. So only the master counts that request against a quota, and records it in the audit log.
+// Gate.Decorate wraps the handlers with quotas, the activity of users and the audit log (node/quota.go). A slave that
+// forwards a request does not run the handler. So only the master counts and records that request.
 package router

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/goddard-mq/goddard/internal/access/activity"
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -138,7 +139,7 @@ func (a Access) isQuery() bool { return a.Action == Known || a.Action == Get || 
 // the client uses a namespace, admit also adds it to the topic and group names in the request. It returns an error if
 // the request must be refused.
 func (g *Gate) admit(x *remoting.Exchange, r *route) error {
-	x.User = ""
+	x.User, x.KeyID = "", ""
 	c, identityInHeader := g.caller(x)
 	if certs := x.Conn.PeerCertificates(); len(certs) > 0 && g.Key != nil && g.Key.Retired(certs) {
 		_ = x.Conn.Close() // the other server then reconnects with the new cluster key
@@ -175,7 +176,7 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 		}
 	}
 	if guard == g.Guard { // A broker's user must not be taken for a user of this process with the same name.
-		x.User = k.User()
+		x.User, x.KeyID = k.User(), k.KeyID()
 	}
 	// Add the namespace to the names in the request. This must come after the signature check, because the client has
 	// signed the original names. It must come before the rights check, because rights refer to names that include the
@@ -234,6 +235,7 @@ const (
 	callerAddrField    = "goddardCallerAddr"
 	callerKeyField     = "goddardCallerKey"
 	callerUserField    = "goddardCallerUser"
+	callerKeyIDField   = "goddardCallerKeyID"
 	callerRelayedField = "goddardCallerRelayed"
 )
 
@@ -253,9 +255,17 @@ const flagCarried = 1 << 16
 func (g Gate) Caller(x *remoting.Exchange) Caller {
 	c, _ := g.caller(x)
 	if x.User != "" {
-		c.User = x.User
+		c.User, c.KeyID = x.User, x.KeyID
 	}
 	return c
+}
+
+// Actor returns what records the activity of the caller of x, which must already have passed the Gate's access check.
+func (g *Gate) Actor(x *remoting.Exchange) activity.Actor {
+	if x.User == "" {
+		return activity.Actor{}
+	}
+	return g.Guard.Actor(auth.Caller(g.Caller(x)))
 }
 
 // caller returns who has sent the request x, without checking its signature. Normally the identity comes from the
@@ -283,6 +293,7 @@ func (g *Gate) caller(x *remoting.Exchange) (c Caller, identityInHeader bool) {
 	_, c.HasKey = req.Fields.Get(callerKeyField)
 	_, c.Relayed = req.Fields.Get(callerRelayedField)
 	c.User = req.Fields.Text(callerUserField)
+	c.KeyID = req.Fields.Text(callerKeyIDField)
 	return c, true
 }
 
@@ -290,7 +301,7 @@ func (g *Gate) caller(x *remoting.Exchange) (c Caller, identityInHeader bool) {
 func withoutCaller(fields header.Fields) header.Fields {
 	return slices.DeleteFunc(slices.Clone(fields), func(f header.Field) bool {
 		switch string(f.Key) {
-		case callerAddrField, callerKeyField, callerUserField, callerRelayedField:
+		case callerAddrField, callerKeyField, callerUserField, callerKeyIDField, callerRelayedField:
 			return true
 		}
 		return false
@@ -323,6 +334,10 @@ func (c Caller) CarryIn(req *remoting.Command) {
 	req.Fields = c.Carry(req.Fields)
 	req.Flag |= flagCarried
 }
+
+// CarryKeyID adds Caller.KeyID to a request after CarryIn. Call it only if the master trusts this server. Otherwise the master
+// verifies the client's signature, which finds the key too, and a master of release 1.5 would count the field as signed.
+func CarryKeyID(req *remoting.Command, id string) { req.Fields.Add(callerKeyIDField, id) }
 
 // WithoutSignature returns a copy of a request's fields without the access key, the signature and the security token.
 // The copy is safe to pass on to others. The original is not, because anybody who has the signature can replay the

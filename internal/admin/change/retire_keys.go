@@ -37,13 +37,13 @@ func (c *RetireKeys) Execute(context.Context, *Plan) ([]admin.Broker, error) { r
 // Describe implements Change.
 func (c *RetireKeys) Describe(ctx context.Context, p *Plan) error {
 	if len(c.User.Keys) > 1 {
-		c.describeUse(p, diagnosis.KeyUse(ctx, p.Admin, p.Target))
+		c.describeUse(p, diagnosis.LastUses(ctx, p.Admin, p.Target, c.User.Name))
 	}
 	return nil
 }
 
-func (c *RetireKeys) describeUse(p *Plan, r *diagnosis.KeyReport) {
-	var hosts []auth.KeyClient
+func (c *RetireKeys) describeUse(p *Plan, r *diagnosis.ActivityReport) {
+	var hosts []diagnosis.KeyClient
 	from := r.Now // is the beginning of the time that the servers must know
 	hasOld := false
 	for i, key := range c.User.Keys {
@@ -71,10 +71,10 @@ func (c *RetireKeys) describeUse(p *Plan, r *diagnosis.KeyReport) {
 }
 
 // stillUsing returns the hosts that would be refused without the old key with an index.
-func (c *RetireKeys) stillUsing(r *diagnosis.KeyReport, index int) (hosts []auth.KeyClient) {
+func (c *RetireKeys) stillUsing(r *diagnosis.ActivityReport, index int) (hosts []diagnosis.KeyClient) {
 	withNewKey := r.Clients(c.User.Name, 0)
 	for _, old := range r.Clients(c.User.Name, index) {
-		isLater := func(other auth.KeyClient) bool { return other.Addr == old.Addr && other.Last.After(old.Last) }
+		isLater := func(other diagnosis.KeyClient) bool { return other.Addr == old.Addr && other.Last.After(old.Last) }
 		changed := old.Addr.IsValid() && slices.ContainsFunc(withNewKey, isLater)
 		if age := r.Now.Sub(old.Last); age < activeTime || (age < jobTime && !changed) {
 			hosts = append(hosts, old)
@@ -84,8 +84,8 @@ func (c *RetireKeys) stillUsing(r *diagnosis.KeyReport, index int) (hosts []auth
 }
 
 // refusedHosts returns the item for hosts that lose their key. It names the latest ones.
-func refusedHosts(hosts []auth.KeyClient, now time.Time) Item {
-	slices.SortStableFunc(hosts, func(a, b auth.KeyClient) int { return b.Last.Compare(a.Last) })
+func refusedHosts(hosts []diagnosis.KeyClient, now time.Time) Item {
+	slices.SortStableFunc(hosts, func(a, b diagnosis.KeyClient) int { return b.Last.Compare(a.Last) })
 	seen := map[string]bool{}
 	var names *protocol.Phrase
 	for _, h := range hosts {

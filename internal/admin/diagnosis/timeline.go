@@ -92,11 +92,11 @@ func Events(ctx context.Context, a *admin.Conn, q Query) (*Timeline, error) {
 }
 
 func readTimeline(ctx context.Context, a *admin.Conn, q Query) (t *Timeline, via string, err error) {
-	return askToGather[Timeline](ctx, a, protocol.GetClusterEvents, q)
+	return askToGather[Timeline](ctx, a, protocol.GetClusterEvents, q.Cluster, q)
 }
 
 // askToGather queries the name servers and then, because those may run without brokers, the brokers. via is the first one that has answered.
-func askToGather[T any](ctx context.Context, a *admin.Conn, code int32, q Query) (t *T, via string, err error) {
+func askToGather[T any](ctx context.Context, a *admin.Conn, code int32, cluster string, q any) (t *T, via string, err error) {
 	nameServers, err := a.NameServers(ctx)
 	if err != nil {
 		return nil, "", err
@@ -114,7 +114,7 @@ func askToGather[T any](ctx context.Context, a *admin.Conn, code int32, q Query)
 	if slices.ContainsFunc(nameServers, settled) {
 		return t, via, err
 	}
-	brokers, err := a.Nodes(ctx, admin.Target{Cluster: q.Cluster})
+	brokers, err := a.Nodes(ctx, admin.Target{Cluster: cluster})
 	for _, b := range brokers {
 		if settled(b.Addr) {
 			break

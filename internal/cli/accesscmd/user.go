@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/goddard-mq/goddard/internal/access/activity"
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
@@ -30,7 +31,7 @@ func NewUser() *cobra.Command {
 		Long: "Manage the users of a cluster that runs with --auth. The name of a user is the access key of its clients.\n\n" +
 			"These commands need the keys of a user with the role admin in " + command.AccessKeyVariable + " and " + command.SecretKeyVariable + ", or the cluster key.",
 	}
-	cmd.AddCommand(newUserCreate(), newUserList(), newUserUpdate(), newUserConfine(), newUserRotate(), newUserDelete(), newUserImport(), newUserReset())
+	cmd.AddCommand(newUserCreate(), newUserList(), newUserActivity(), newUserUpdate(), newUserConfine(), newUserRotate(), newUserDelete(), newUserImport(), newUserReset())
 	return cmd
 }
 
@@ -104,6 +105,10 @@ func (c *userChange) run(cmd *cobra.Command, commandLine auth.Command, done func
 		return c.Explain(err)
 	}
 	warnIfUnconfined(cmd, &out.User)
+	var oldUses []activity.Row
+	if op := commandLine.Op; (op == auth.OpRotate || op == auth.OpRetire) && len(out.User.Keys) > 0 {
+		oldUses = c.oldKeyUses(cmd, a, &out.User, op)
+	}
 	shown := ""
 	if out.SecretSet && !c.secret.stdin {
 		shown = commandLine.Secret
@@ -112,14 +117,16 @@ func (c *userChange) run(cmd *cobra.Command, commandLine auth.Command, done func
 	if c.Output.Value == "json" {
 		return errors.Join(err, render.PrintJSON(w, struct {
 			userJSON
-			SecretKey string `json:"secretKey,omitempty"`
-		}{jsonOfUser(out.User), shown}))
+			SecretKey  string         `json:"secretKey,omitempty"`
+			OldKeyUses []activity.Row `json:"oldKeyUses,omitempty"`
+		}{jsonOfUser(out.User), shown, oldUses}))
 	}
 	text := "user " + commandLine.Name + " " + done(out) + "\n"
 	if shown != "" {
 		text += "access key  " + commandLine.Name + "\nsecret key  " + shown + "  (shown only now)\n"
 	}
 	_, writeErr := io.WriteString(w, text)
+	noticeOldKeyUses(a, oldUses)
 	return errors.Join(err, writeErr)
 }
 
@@ -213,7 +220,7 @@ func newUserRotate() *cobra.Command {
 		Short: "Give a user a new secret key, while the old one still works",
 		Long: "Give a user a new secret key and print it. The old key works for --grace, so that clients can change\n" +
 			"one after the other. When all clients have the new key, --finish revokes the old key. If a key has\n" +
-			"leaked, use --grace 0.\n\n" +
+			"leaked, use --grace 0. The command prints the hosts that have used the old keys.\n\n" +
 			"--finish names the hosts that still use an old key, and the servers that cannot tell. It then asks for\n" +
 			"confirmation, or without a terminal needs --yes.",
 		Example: "  goddard user rotate billing\n  goddard user rotate billing --finish",

@@ -21,8 +21,8 @@ import (
 // keyJSON is a key in the output of commands. Only 'user list' shows its use.
 type keyJSON struct {
 	auth.Key
-	Clients     []auth.KeyClient `json:"clients,omitempty"`
-	UnusedSince time.Time        `json:"unusedSince,omitzero"`
+	Clients     []diagnosis.KeyClient `json:"clients,omitempty"`
+	UnusedSince time.Time             `json:"unusedSince,omitzero"`
 }
 
 func newUserList() *cobra.Command {
@@ -31,8 +31,8 @@ func newUserList() *cobra.Command {
 		Use:   "list",
 		Short: "List users",
 		Long: "List the users with their roles and keys, but without secrets. 'goddard acl list' shows their entries.\n\n" +
-			"The last use of each key is shown with the client's address, and JSON has all addresses. Servers know\n" +
-			"only the uses since their start.",
+			"The last use of each key is shown with the client's address, and JSON has all addresses.\n" +
+			"'goddard user activity' shows what the clients have done.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a, done, err := f.Open()
 			if err != nil {
@@ -43,12 +43,8 @@ func newUserList() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			use := diagnosis.KeyUse(cmd.Context(), a, f.Target)
-			for _, w := range use.Servers {
-				if w.Error != "" {
-					a.Notice("the clients of %s are not known (%s)", w.Addr, w.Error)
-				}
-			}
+			use := diagnosis.LastUses(cmd.Context(), a, f.Target, "")
+			noticeUnasked(a, use)
 			rows := render.Table{Head: []string{"USER", "ROLE", "STATE", "ENTRIES", "KEYS", "LAST USE"}}
 			for _, u := range users {
 				if f.Output.Value == "json" {
@@ -87,7 +83,7 @@ func keysText(u *auth.User) string {
 }
 
 // jsonWithUse is jsonOfUser with the use of the keys.
-func jsonWithUse(u auth.User, use *diagnosis.KeyReport) userJSON {
+func jsonWithUse(u auth.User, use *diagnosis.ActivityReport) userJSON {
 	row := jsonOfUser(u)
 	for i := range row.Keys {
 		k := &row.Keys[i]
@@ -102,7 +98,7 @@ func jsonWithUse(u auth.User, use *diagnosis.KeyReport) userJSON {
 func isValid(k auth.Key, now time.Time) bool { return k.Expires.IsZero() || k.Expires.After(now) }
 
 // useText describes the last use of each valid key.
-func useText(u *auth.User, use *diagnosis.KeyReport) string {
+func useText(u *auth.User, use *diagnosis.ActivityReport) string {
 	var parts []string
 	for i, key := range u.Keys {
 		if !isValid(key, use.Now) {

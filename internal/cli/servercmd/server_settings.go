@@ -240,6 +240,7 @@ func (f *serverFlags) completeNode(s *settings, flags *pflag.FlagSet, r roles, e
 	s.node.Exporter = s.exporterAddr(f)
 	s.node.AuditDir = s.auditDir()
 	s.node.EventsFile = s.eventsFile()
+	s.node.ActivityDir = activityDir(s.node.EventsFile)
 	s.node.JudgeEvery = node.JudgeInterval
 	if err := f.completeTLS(s); err != nil {
 		return err
@@ -339,6 +340,12 @@ func (s *settings) eventsFile() string {
 		return filepath.Join(s.data, "events", "namesrv.json")
 	}
 	return filepath.Join(s.data, "events", "controller.json")
+}
+
+// activityDir returns the directory with the activity of users. Like the file of events, it is named after the role.
+func activityDir(eventsFile string) string {
+	role := strings.TrimSuffix(filepath.Base(eventsFile), ".json")
+	return filepath.Join(filepath.Dir(filepath.Dir(eventsFile)), "activity", role)
 }
 
 // loadConsole completes the settings of a process that runs only the console.

@@ -51,8 +51,9 @@ type User struct {
 	Rounds  int       `json:"rounds"`
 	Changed time.Time `json:"changed"` // identifies the password; sessions end with it
 
-	Disabled bool `json:"-"` // locked out
-	ByKey    bool `json:"-"` // authenticated by a secret key, see callerOf; only Name is set
+	Disabled bool   `json:"-"` // locked out
+	ByKey    bool   `json:"-"` // authenticated by a secret key, see callerOf; only Name and KeyID are set
+	KeyID    string `json:"-"` // identifies that key, see auth.Caller
 	// Namespace is the one to which the user is confined, or "". Role then applies only within that namespace.
 	Namespace string `json:"-"`
 	// Person is set for a user of single sign-on. Of the other fields, only Name, Role and Namespace are set then.

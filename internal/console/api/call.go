@@ -13,6 +13,7 @@ import (
 	"time"
 	_ "time/tzdata" // times are shown in the time zone of the browser, also in a container without this database
 
+	"github.com/goddard-mq/goddard/internal/access/activity"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/budget"
@@ -50,11 +51,14 @@ type Call struct {
 	Namespace  string   // to which the operation is limited, or ""; see EnterNamespace
 	Selected   string   // the namespace that the user has selected in the browser, or ""
 	Selectable []string // the namespaces that a page offers
+
+	actor activity.Actor
 }
 
 // NewCall selects the cluster and the time zone of a request.
 func (s *Services) NewCall(r *http.Request, u account.User) (*Call, error) {
 	x := &Call{Services: s, User: u, Session: SessionOf(r), Addr: ClientOf(r), Remote: remoteOf(r), Zone: zoneOf(r), Lang: LangOf(r), Snap: &watch.Snapshot{}}
+	x.actor = x.actorOf()
 	x.ForPage = !strings.HasPrefix(r.URL.Path, Prefix)
 	snaps, fault := s.Watcher.Snapshots(r.Context())
 	if x.Fault = fault; admin.IsCode(fault, protocol.NoPermission) {

@@ -128,6 +128,8 @@ func Operations() []*api.Operation {
 		api.Operate("POST /access/{name}/rights", account.Manager, "add a right", accessops.GrantRight),
 		api.Operate("DELETE /access/{name}/rights", account.Manager, "remove a right", accessops.RevokeRight),
 		api.Operate("GET /access/{name}/check", account.Manager, "check whether a user may do something", accessops.ExplainRight),
+		api.Operate("GET /activity", account.Manager, "show the activity of a user", accessops.ShowActivity).
+			ShownBy("activity").WithSearch().Strictly(),
 		api.Operate("GET /namespaces", account.Viewer, "list namespaces", accessops.ListNamespaces).ShownBy("namespaces"),
 		api.Operate("PUT /namespace-limits", account.Manager, "limit a namespace", accessops.LimitNamespace),
 		api.Operate("GET /quotas", account.Viewer, "list quotas", accessops.ListQuotas).ShownBy("quotas"),

@@ -21,8 +21,8 @@ func (s *Server) callerOf(r *http.Request, o *api.Operation) (u account.User, ok
 	}
 	guard := s.Users.Directory.Guard()
 	peer, _ := netip.ParseAddrPort(r.RemoteAddr) // an invalid address counts as unknown
-	if guard.HasSecret(name, key, peer.Addr()) {
-		u = account.User{Name: name, ByKey: true}
+	if id, valid := guard.HasSecret(name, key, peer.Addr()); valid {
+		u = account.User{Name: name, ByKey: true, KeyID: id}
 		// A wrong key counts as a wrong password below. An address that has to wait must not learn that a guess was right, but
 		// applications that were accepted before go on.
 		secret := ":" + name + "\x00" + key // no name of a login has a colon

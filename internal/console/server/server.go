@@ -240,6 +240,9 @@ func (s *Server) run(w *api.MeteredWriter, r *http.Request, o *api.Operation, u 
 		}
 		out, err = o.Run(ctx, call, in)
 		call.WarnAbsent()
+		if result, ok := out.(api.WithMessages); ok {
+			result.RecordActivity(call)
+		}
 	}
 	asked, ok := in.(api.Confirmable)
 	changes := o.Changes() && (!ok || !asked.IsDryRun())

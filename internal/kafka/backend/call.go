@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/goddard-mq/goddard/internal/access/activity"
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/access/quota"
@@ -59,6 +60,7 @@ type Call struct {
 	// Authenticate sets these fields.
 	User      string // is "" if the client is not authenticated
 	Namespace string // is the namespace to which the user is confined, or ""
+	Actor     activity.Actor
 }
 
 // Client returns the number by which the masters know the client. It is the same for all connections that have one client id
@@ -84,6 +86,7 @@ func (c *Call) Authenticate() error {
 	k := c.begin()
 	k.Known()
 	c.User, c.Namespace = k.User(), k.Confinement()
+	c.Actor = k.Actor()
 	return k.End()
 }
 

@@ -21,7 +21,7 @@ import (
 )
 
 // GET_CLUSTER_EVENTS (903200), GET_DIAGNOSTICS (903201), GET_SERVER_EVENTS (903202), GET_SERVER_DIAGNOSTICS (903203),
-// GET_FINDINGS (903204), GET_CLUSTER_KEY_USE (903205), GET_SERVER_KEY_USE (903206): Goddard only.
+// GET_FINDINGS (903204), GET_CLUSTER_ACTIVITY (903207), GET_SERVER_ACTIVITY (903208): Goddard only.
 
 // Process describes a server to the one that gathers.
 type Process struct {
@@ -68,16 +68,18 @@ func New(d Deps) *Service {
 	s.routes = []router.Route{
 		route(protocol.GetServerEvents, "server events", read, 1, s.serverEvents),
 		route(protocol.GetServerDiagnostics, "server diagnostics", manage, 1, s.serverFiles),
-		route(protocol.GetServerKeyUse, "server key use", read, 1, s.serverKeyUse),
+		route(protocol.GetServerActivity, "server activity", read, 2, s.serverActivity),
 	}
 	// Only a process that runs brokers collects data from other servers. These servers trust the collecting process, so
 	// it must check the caller's rights itself. That check needs the list of users, which a process without brokers may
 	// not have.
 	if d.HasBrokers {
+		activity := route(protocol.GetClusterActivity, "cluster activity", router.Known.On(router.Cluster), 2, s.clusterActivity)
+		activity.Rights.Note = "the role admin, in the cluster or in a namespace"
 		s.routes = append(s.routes,
 			route(protocol.GetFindings, "findings", router.Known.On(router.Cluster), 1, s.findings),
 			route(protocol.GetClusterEvents, "cluster events", read, 2, s.clusterEvents),
-			route(protocol.GetClusterKeyUse, "cluster key use", manage, 2, s.clusterKeyUse),
+			activity,
 			route(protocol.GetDiagnostics, "diagnostics", manage, diagnosis.AtOnce, s.relayFiles))
 	}
 	return s

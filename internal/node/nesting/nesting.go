@@ -35,7 +35,7 @@ type Start struct {
 }
 
 // roleDirs lists the subdirectories that a server creates in its data directory, besides those named store-GROUP.
-var roleDirs = []string{"audit", "console", "controller", "events", "listeners", "metadata", "namesrv", "store"}
+var roleDirs = []string{"activity", "audit", "console", "controller", "events", "listeners", "metadata", "namesrv", "store"}
 
 // Check returns ErrNested if the server must not create its files. A directory in which a server has run before is always
 // accepted, wherever it is.

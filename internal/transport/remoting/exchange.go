@@ -20,6 +20,8 @@ type Exchange struct {
 	Observer Observer
 	// User is who has made the request, if the handler of the connection authenticates requests.
 	User string
+	// KeyID identifies the key with which User has signed, or is "".
+	KeyID string
 	// Large is set if memory was reserved for the request. Its connection then has a goroutine of its own, so an inline handler may wait briefly
 	// to slow the sender.
 	Large bool
@@ -68,6 +70,7 @@ func (x *Exchange) clear() {
 	clear(fields[:cap(fields)])
 	x.Request, x.response, x.Observer, x.User = Command{Fields: fields[:0]}, Command{}, nil, ""
 	x.Editor = nil
+	x.KeyID = ""
 }
 
 // Clone returns a copy that stays valid after the handler returns.
@@ -78,6 +81,7 @@ func (x *Exchange) Clone() *Exchange {
 		Arrived:  x.Arrived,
 		Observer: x.Observer,
 		User:     x.User,
+		KeyID:    x.KeyID,
 		Divert:   x.Divert,
 		Editor:   x.Editor,
 	}

@@ -10,8 +10,8 @@ const (
 	GetServerEvents      int32 = 903202 // to any port, about its own process
 	GetServerDiagnostics int32 = 903203 // likewise
 	GetFindings          int32 = 903204 // likewise; package admin/findings has its bodies
-	GetClusterKeyUse     int32 = 903205 // to a server with brokers, which asks all others
-	GetServerKeyUse      int32 = 903206 // to any port, about its own process
+	GetClusterActivity   int32 = 903207 // to a server with brokers, which asks all others; release 1.5 has used the two codes before
+	GetServerActivity    int32 = 903208 // to any port, about its own process
 )
 
 // These are names in the extended runtime information of a broker. Each is absent if its value is 0.

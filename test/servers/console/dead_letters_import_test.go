@@ -12,6 +12,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/admin/messagefile"
+	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/ops/messageops"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
@@ -22,7 +23,7 @@ func TestExportOfDeadLettersCanBeImported(t *testing.T) {
 		message.PropUniqueKey: "ID", message.PropRetryTopic: "orders", message.PropTags: "A", message.PropKeys: "k l", message.PropFailureReason: "why", "region": "eu",
 	})
 	for _, body := range []string{"text", "\xd6\xd0\xce\xc4", "\x00\xff"} {
-		line, err := json.Marshal(messageops.ExportOf(&messageadmin.Stored{Topic: []byte("%DLQ%g"), Properties: properties, Body: []byte(body)}))
+		line, err := json.Marshal(messageops.ExportOf(new(api.Call), &messageadmin.Stored{Topic: []byte("%DLQ%g"), Properties: properties, Body: []byte(body)}))
 		if err != nil {
 			t.Fatal(err)
 		}

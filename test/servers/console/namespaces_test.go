@@ -59,7 +59,8 @@ func TestNoOperationLeavesTheNamespaceOfItsUser(t *testing.T) {
 					t.Errorf("%s %s shows %q: %.300s", o.Method, path, secret, text)
 				}
 			}
-			if !o.TakesNamespace() && o.Section() != "account" && status != http.StatusForbidden {
+			// The admin of a namespace gets the activity in it.
+			if !o.TakesNamespace() && o.Section() != "account" && o.Section() != "activity" && status != http.StatusForbidden {
 				t.Errorf("%s %s: status %d", o.Method, path, status)
 			}
 		}

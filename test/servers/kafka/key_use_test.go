@@ -34,6 +34,8 @@ func testRotationKnowsKafkaClients(t *testing.T) {
 	wantCode(t, "lake writes", s.dialAs("lake").produce("orders", 0, oneRecord).ErrorCode, nil)
 	consumer := s.client(as("lake"), kgo.ConsumeTopics("orders"), kgo.ConsumerGroup("lake"))
 	s.poll(consumer, 1)
+	want("user activity lake -o json", `"topic":"orders","action":"send","messages":1,`)
+	want("user activity lake -o json", `"topic":"orders","action":"read","messages":1,`)
 	s.run("user rotate lake")
 	time.Sleep(2 * time.Second)
 	want("user rotate lake --finish", "clients that still use an old key")
@@ -46,4 +48,5 @@ func testRotationKnowsKafkaClients(t *testing.T) {
 	s.Servers[2].Kill()
 	time.Sleep(10 * time.Second)
 	want("user rotate lake --finish", "are not known")
+	want("user activity lake", "are not known")
 }

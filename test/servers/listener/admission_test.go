@@ -30,9 +30,9 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 
-	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
+	"github.com/goddard-mq/goddard/internal/transport/bornhost"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -279,7 +279,7 @@ func TestRelayedMessageHasTheClientAsItsBornHost(t *testing.T) {
 // claimingBornHost returns a send request that names farHost as its sender, as only a gRPC endpoint may.
 func claimingBornHost() *remoting.Command {
 	req := send("broker-a", "x")
-	router.SetBornHost(req, netip.MustParseAddrPort(farHost+":1"))
+	bornhost.Set(req, netip.MustParseAddrPort(farHost+":1"))
 	return req
 }
 

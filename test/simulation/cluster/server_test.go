@@ -159,6 +159,7 @@ func (s *server) start() {
 	c.LoadFurther = func(own []config.KV) (node.Config, error) { return s.load(env, own) }
 	c.ListenerFile = filepath.Join(dataDir, "listeners", "server.json")
 	c.EventsFile = filepath.Join(dataDir, "events", "server.json")
+	c.ActivityDir = filepath.Join(dataDir, "activity", "server")
 	c.MetadataDir, c.Logger = filepath.Join(dataDir, "metadata"), w.history.logger(s.Process)
 	if len(s.join) > 0 {
 		c.Cluster = &node.ClusterConfig{Join: slices.Clone(s.join), Dir: controllerDir, Replicas: w.shape.replicas}

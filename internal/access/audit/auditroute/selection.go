@@ -27,7 +27,6 @@ var (
 	// withoutSecrets need the role admin, but change nothing and return no secret.
 	withoutSecrets = []int32{
 		protocol.AuthGetACL, protocol.AuthListACL, protocol.ExplainAccess, protocol.ListRefusals, protocol.ReadAuditLog,
-		protocol.GetClusterKeyUse,
 	}
 	// ofDirectory change users. The directory reports those that succeed, because it knows what they mean.
 	ofDirectory = []int32{

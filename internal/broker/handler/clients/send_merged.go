@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/access/activity"
 	"github.com/goddard-mq/goddard/internal/access/quota"
 	"github.com/goddard-mq/goddard/internal/access/quota/quotaroute"
 	"github.com/goddard-mq/goddard/internal/access/router"
@@ -81,6 +82,8 @@ func (h *MergedHandler) serve(x *remoting.Exchange, inline bool) (*remoting.Comm
 	reply.to = x.ReplyTo()
 	reply.arrived = x.Arrived
 	reply.sendMetrics = h.SendMetrics
+	reply.actor = h.Gate.Actor(x)
+	reply.topic = append(reply.topic, req.Topic...)
 	reply.memory = x.Conn.Account().Reservation()
 	if !reply.memory.GrowExact(len(req.Messages) * produce.MergedBytes) {
 		reply.release()
@@ -121,6 +124,9 @@ type mergedReply struct {
 	memory      budget.Reservation // reserves memory for the request's messages until the response is sent
 	sendMetrics *brokermetrics.Route
 	stored      int64 // the number of results with the code SUCCESS
+	actor       activity.Actor
+	topic       []byte
+	withID      int // the number of messages that are in the log, even if not durably
 	response    multisend.Response
 	command     remoting.Command
 }
@@ -131,6 +137,9 @@ var mergedReplies = sync.Pool{New: func() any { return new(mergedReply) }}
 // produce.MergedReply.
 func (r *mergedReply) Add(result *produce.Result) {
 	r.response.Add((*multisend.Result)(result))
+	if len(result.Header.MessageID) > 0 {
+		r.withID++
+	}
 	switch result.Code {
 	case protocol.Success:
 		r.stored++
@@ -148,6 +157,7 @@ func (r *mergedReply) Add(result *produce.Result) {
 // saves the caller a system call.
 func (r *mergedReply) Send(manyResponses bool) {
 	r.sendMetrics.Succeeded(r.stored, time.Since(r.arrived))
+	r.actor.Add(activity.Send, r.topic, r.withID)
 	r.command = remoting.Command{Header: &r.response.Header, Body: r.response.Body}
 	r.to.Queue(&r.command)
 	flush(r.to, manyResponses)
@@ -157,6 +167,6 @@ func (r *mergedReply) Send(manyResponses bool) {
 func (r *mergedReply) release() {
 	r.memory.Release()
 	r.response.Reset()
-	*r = mergedReply{response: r.response}
+	*r = mergedReply{response: r.response, topic: r.topic[:0]}
 	mergedReplies.Put(r)
 }

@@ -121,10 +121,13 @@ func (f *forwarder) ask(x *remoting.Exchange, by router.ServedBy, handle router.
 	defer context.AfterFunc(f.d.Background.Ending(), func() { time.AfterFunc(background.Drain, giveUp) })()
 	defer context.AfterFunc(f.d.Background.Context(), func() { time.AfterFunc(background.Drain, cancel) })()
 	req := &remoting.Command{Code: x.Request.Code, Remark: router.ForwardedMark, Fields: x.Request.Fields, Body: x.Request.Body}
+	vouched := f.d.Config().Controller && f.d.Key != nil && x.User != ""
 	if f.d.Config().Controller { // otherwise the master may be a Java broker
 		f.gate.Caller(x).CarryIn(req)
 	}
-	vouched := f.d.Config().Controller && f.d.Key != nil && x.User != ""
+	if vouched && f.d.Key.Shared() {
+		router.CarryKeyID(req, x.KeyID)
+	}
 	f.nameMember(x, req, vouched)
 	if isPull(req.Code) {
 		if x.Conn.Backlogged() {

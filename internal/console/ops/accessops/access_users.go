@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
@@ -43,7 +44,7 @@ type accessKey struct {
 	Created time.Time `json:"created,omitzero" doc:"time at which the secret key was created; absent if unknown"`
 	Expires time.Time `json:"expires,omitzero" doc:"time at which the secret key stops working; absent if the key does not expire"`
 
-	Clients     []keyClient `json:"clients,omitempty" doc:"hosts that have used the key, the latest first; servers know only the uses since their start"`
+	Clients     []keyClient `json:"clients,omitempty" doc:"hosts that have used the key, the latest first"`
 	UnusedSince time.Time   `json:"unusedSince,omitzero" doc:"time since which no client has used the key; absent if it has clients, or if a server has not answered"`
 
 	index int // in auth.User.Keys
@@ -55,7 +56,7 @@ type keyClient struct {
 }
 
 // withUse adds the use of the keys to a user.
-func (row accessUser) withUse(use *diagnosis.KeyReport) accessUser {
+func (row accessUser) withUse(use *diagnosis.ActivityReport) accessUser {
 	for i := range row.Keys {
 		k := &row.Keys[i]
 		for _, c := range use.Clients(row.Name, k.index) {
@@ -69,7 +70,7 @@ func (row accessUser) withUse(use *diagnosis.KeyReport) accessUser {
 }
 
 // unaskedServers returns the servers whose clients are missing in a report.
-func unaskedServers(use *diagnosis.KeyReport) (addrs []string) {
+func unaskedServers(use *diagnosis.ActivityReport) (addrs []string) {
 	for _, w := range use.Servers {
 		if w.Error != "" {
 			addrs = append(addrs, w.Addr)
@@ -132,9 +133,9 @@ func ListAccess(ctx context.Context, c *api.Call, in *accessQuery) (*accessList,
 	} else if listing.LogOnly {
 		list.Mode = "log"
 	}
-	use := new(diagnosis.KeyReport)
+	use := new(diagnosis.ActivityReport)
 	if len(listing.Users) > 0 {
-		use = diagnosis.KeyUse(ctx, c.Admin, c.Target)
+		use = diagnosis.LastUses(ctx, c.Admin, c.Target, "")
 	}
 	list.Unasked = unaskedServers(use)
 	for _, u := range listing.Users {
@@ -166,6 +167,8 @@ func findAccessUser(ctx context.Context, c *api.Call, name string) (*auth.User, 
 type accessUserPage struct {
 	accessUser
 	Unasked []string `json:"unasked,omitempty" doc:"servers that have not said how their clients use the keys"`
+	// Activity is that of the last day. The API has an operation of its own for it.
+	Activity *activityPage `json:"-"`
 	// MayLogIn is set if a password would let the user log in to this console.
 	MayLogIn bool `json:"-"`
 	// OddName is set if the console accepts no login with the user's name.
@@ -177,10 +180,17 @@ func ShowAccessUser(ctx context.Context, c *api.Call, in *userQuery) (*accessUse
 	if err != nil {
 		return nil, err
 	}
-	use := diagnosis.KeyUse(ctx, c.Admin, c.Target)
+	var recent *activityPage
+	var asking sync.WaitGroup
+	if c.ForPage {
+		asking.Go(func() { recent = recentActivity(ctx, c, u.Name) })
+	}
+	use := diagnosis.LastUses(ctx, c.Admin, c.Target, u.Name)
+	asking.Wait()
 	return &accessUserPage{
 		accessUser: accessUserOf(u).withUse(use),
 		Unasked:    unaskedServers(use),
+		Activity:   recent,
 		MayLogIn:   sharesUsers(c) && u.HasRole(),
 		OddName:    !account.ValidName(u.Name),
 	}, nil

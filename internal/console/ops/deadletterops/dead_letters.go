@@ -138,7 +138,7 @@ func ExportDeadLetters(ctx context.Context, c *api.Call, in *exportQuery) (*api.
 			if err != nil {
 				return err
 			}
-			e := messageops.ExportOf(m)
+			e := messageops.ExportOf(c, m)
 			if err := put(e, e.Row()); err != nil {
 				return err
 			}

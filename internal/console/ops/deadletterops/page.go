@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/access/activity"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/admin/messagesearch"
@@ -16,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/console/ops/messageops"
 	"github.com/goddard-mq/goddard/internal/console/resend"
 	"github.com/goddard-mq/goddard/internal/text/errorpattern"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 type DeadLetterPage struct {
@@ -43,6 +45,11 @@ type deadLetter struct {
 	Resent time.Time `json:"resent,omitzero" doc:"time at which the dead letter was resent; absent if it has not been resent"`
 
 	matches bool // the filters of the request
+}
+
+// RecordActivity implements api.WithMessages.
+func (p *DeadLetterPage) RecordActivity(c *api.Call) {
+	c.Did(activity.Read, protocol.DeadLetterTopic(p.Group), len(p.Messages))
 }
 
 // Open returns the number of dead letters that were not resent.

@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/access/activity"
 	"github.com/goddard-mq/goddard/internal/access/quota"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/console/api"
@@ -103,6 +104,7 @@ func ReceiveMessages(ctx context.Context, c *api.Call, in *receiveInput) (*Recei
 		out.Messages = append(out.Messages, messageOf(&messages[i]))
 		c.CountDelivered(len(messages[i].Body))
 	}
+	c.Did(activity.Read, in.Topic, len(messages))
 	return out, err
 }
 

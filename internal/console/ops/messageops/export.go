@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/access/activity"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -40,7 +41,9 @@ type exported struct {
 	GBK        string            `json:"bodyGbk,omitempty" doc:"the body read as GBK, if it is not UTF-8 and may be GBK"`
 }
 
-func ExportOf(m *messageadmin.Stored) *exported {
+// ExportOf returns a message for a file, and records that the user has exported it.
+func ExportOf(c *api.Call, m *messageadmin.Stored) *exported {
+	c.Did(activity.Export, string(m.Topic), 1)
 	e := &exported{
 		ID: m.ID(), Topic: m.Origin(), Place: m.Place().String(), Stored: m.StoredAt().UTC(), Reason: m.FailureReason(), Tag: m.Tag(),
 		Keys: strings.Join(m.Keys(), " "), Properties: message.ParseProperties(m.Properties),

@@ -44,7 +44,7 @@ func ExportFound(ctx context.Context, c *api.Call, in *foundExportQuery) (*api.D
 			if err != nil {
 				return err
 			}
-			e := ExportOf(m)
+			e := ExportOf(c, m)
 			if err := put(e, append(e.Row(), "")); err != nil {
 				return err
 			}

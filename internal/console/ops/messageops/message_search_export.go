@@ -56,7 +56,7 @@ func ExportMatches(ctx context.Context, c *api.Call, in *scanExportQuery) (*api.
 	columns := append(slices.Clone(ExportColumns), "notSearched", "hint")
 	return in.Download("messages-"+in.Topic, columns, func(ctx context.Context, put ExportFunc) error {
 		err := search.Run(ctx, c.Admin, c.Target, func(m *messageadmin.Stored) error {
-			e := ExportOf(m)
+			e := ExportOf(c, m)
 			return put(e, append(e.Row(), "", ""))
 		})
 		if err != nil {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/access/activity"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
@@ -184,6 +185,7 @@ func DownloadBody(ctx context.Context, c *api.Call, in *messageQuery) (*api.Down
 	if err != nil {
 		return nil, err
 	}
+	c.Did(activity.Read, in.Topic, 1)
 	name := m.ID()
 	if IsText(body) {
 		name += ".txt"
@@ -233,6 +235,7 @@ func ResendMessage(ctx context.Context, c *api.Call, in *resendMessageInput) (*a
 	if naming.KindOf(in.Topic) == naming.KindDead || in.Topic == protocol.TopicTransCheckMax {
 		c.Jobs.Mark(naming.GroupOf(in.Topic), result.Place())
 	}
+	c.Did(activity.Send, result.Topic, 1)
 	copied := MessageRow{Topic: result.Topic, Place: result.To.String()}
 	if in.Group != "" {
 		return &api.Done{Message: c.Say("The message was sent to group %s again.", in.Group)}, nil

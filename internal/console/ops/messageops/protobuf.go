@@ -9,6 +9,7 @@ import (
 	"encoding/base64"
 	"strings"
 
+	"github.com/goddard-mq/goddard/internal/access/activity"
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/apierror"
 	"github.com/goddard-mq/goddard/internal/text/bodyview"
@@ -54,6 +55,7 @@ func DecodeProtobuf(ctx context.Context, c *api.Call, in *protobufQuery) (*decod
 	if err != nil {
 		return nil, err
 	}
+	c.Did(activity.Read, in.Topic, 1)
 	body, err := m.Content()
 	if err != nil {
 		return nil, err

@@ -14,9 +14,11 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/access/activity"
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/apierror"
 	"github.com/goddard-mq/goddard/internal/console/naming"
+	"github.com/goddard-mq/goddard/internal/transport/bornhost"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
@@ -103,10 +105,11 @@ func SendMessage(ctx context.Context, c *api.Call, in *sendInput) (*SentMessage,
 	if err := c.CountSend(m); err != nil {
 		return nil, err
 	}
-	r, err := sendByKey(ctx, c, m)
+	r, err := sendByKey(bornhost.NewContext(ctx, c.Remote), c, m)
 	if failure := sendFailure(in.Topic, err); failure != nil {
 		return nil, failure
 	}
+	c.Did(activity.Send, in.Topic, 1)
 	sent := &SentMessage{ID: r.ID, Duplicate: r.Duplicate, Handle: r.RecallHandle}
 	if err != nil {
 		sent.Warning = err.Error()

@@ -12,11 +12,13 @@ import (
 	"strings"
 
 	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/access/activity"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/apierror"
 	"github.com/goddard-mq/goddard/internal/console/display"
 	"github.com/goddard-mq/goddard/internal/console/naming"
+	"github.com/goddard-mq/goddard/internal/transport/bornhost"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
@@ -70,6 +72,7 @@ func SendBatch(ctx context.Context, c *api.Call, in *batchInput) (*SentBatch, er
 	if len(in.Messages) == 0 {
 		return nil, apierror.Invalid("%s is missing", "messages")
 	}
+	ctx = bornhost.NewContext(ctx, c.Remote)
 	b := &batchSend{c: c, topic: in.Topic, results: make([]sendResult, len(in.Messages))}
 	plain := isPlainTopic(ctx, c, in.Topic)
 	for i := 0; i < len(in.Messages) && b.stopped == nil; i++ {
@@ -177,6 +180,7 @@ func (b *batchSend) stored(i int, m *client.Message, r *client.SendResult, err e
 		result.Warning = err.Error()
 	}
 	b.results[i] = result
+	b.c.Did(activity.Send, b.topic, 1)
 }
 
 // fail sets the result of a message that has failed. Unless the message itself is invalid, that ends the sending.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/access/activity"
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/apierror"
 	"github.com/goddard-mq/goddard/internal/console/display"
@@ -38,6 +39,7 @@ type Tail struct {
 	end    func()
 	valid  func() bool // reports whether the user is still logged in, with the same password
 	fault  func(error) string
+	shown  func() // records that the user has got a message
 	Memory *api.ReadMemory
 }
 
@@ -70,6 +72,7 @@ func TailTopic(ctx context.Context, c *api.Call, in *tailQuery) (*Tail, error) {
 		end:    end,
 		valid:  func() bool { return c.StillLoggedIn() && c.MayRead(in.Topic) },
 		fault:  func(err error) string { return readFault(c, err) },
+		shown:  func() { c.Did(activity.Read, in.Topic, 1) },
 		Memory: c.Reads,
 	}, nil
 }
@@ -147,6 +150,7 @@ func (t *Tail) Write(ctx context.Context, w http.ResponseWriter) error {
 				skipped++
 				continue
 			}
+			t.shown()
 			if err := event("message", receivedRow(m)); err != nil {
 				return err
 			}
