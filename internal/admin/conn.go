@@ -131,7 +131,7 @@ func New(cfg Config) (*Conn, error) {
 	if cfg.Server {
 		caller = route.AsServer(caller)
 	}
-	a.servers = route.NewNameServers(addrs, caller, perServer)
+	a.servers = route.NewNameServers(addrs, lookupCaller{caller, lookupKey{a}}, perServer)
 	return a, nil
 }
 

@@ -82,7 +82,8 @@ func (c *DeleteGroup) waitingRetries(ctx context.Context, p *Plan, masters []adm
 		return 0
 	}
 	running := slices.DeleteFunc(masters, func(b admin.Broker) bool { return b.Addr == "" }) // The plan names the others already.
-	waiting := p.countWaiting(ctx, running, topic)
+	waiting, err := waitingFor(ctx, p.Admin, running, topic)
+	p.doubtWaiting(topic, waiting, err)
 	return waiting.Timed + waiting.Delayed
 }
 

@@ -68,6 +68,7 @@ func (p *Plan) BindTopics(ctx context.Context, topics ...string) {
 		return
 	}
 	for _, topic := range topics {
+		ctx := p.Admin.LookUp(ctx, topic)
 		p.bindIDs(ctx, p.Target.Around(topic), protocol.Object{Topic: topic})
 		masters, _ := p.Admin.MastersOfTopic(ctx, p.Target, topic)
 		samples, _ := admin.Each("ask for the queues of topic "+topic, masters, func(b admin.Broker) (*sample, error) {

@@ -25,9 +25,9 @@ type reader struct {
 	arrived  int64 // is the sum of the ends of the queues and of their retry queues
 }
 
-// readersOf returns the progress of the groups of a topic at the plan's target. After an error, it is incomplete.
-func readersOf(ctx context.Context, p *Plan, topic string) ([]reader, error) {
-	groups, err := topicadmin.AwaitedGroups(ctx, p.Admin, p.Target, topic)
+// readersOf returns the progress of the groups of a topic at a target. After an error, it is incomplete.
+func readersOf(ctx context.Context, a *admin.Conn, t admin.Target, topic string) ([]reader, error) {
+	groups, err := topicadmin.AwaitedGroups(ctx, a, t, topic)
 	if err != nil {
 		return nil, err
 	}
@@ -38,7 +38,7 @@ func readersOf(ctx context.Context, p *Plan, topic string) ([]reader, error) {
 	all, errs := make([]reader, len(groups)), make([]error, len(groups))
 	parallel.Each(maxParallel, groups, func(i int, group string) {
 		var progress *protocol.ConsumeStats
-		progress, errs[i] = groupadmin.AtStake(ctx, p.Admin, p.Target.Around(topic), group, maxLight)
+		progress, errs[i] = groupadmin.AtStake(ctx, a, t.Around(topic), group, maxLight)
 		all[i] = reader{group: group, queues: map[protocol.MessageQueue]protocol.OffsetWrapper{}}
 		if progress != nil {
 			all[i].add(topic, progress)
@@ -87,15 +87,13 @@ func waitingFor(ctx context.Context, a *admin.Conn, masters []admin.Broker, topi
 	return sum, err
 }
 
-// countWaiting is waitingFor for a change that loses these messages. It warns of those that it cannot count.
-func (p *Plan) countWaiting(ctx context.Context, masters []admin.Broker, topic string) messageadmin.Waiting {
-	waiting, err := waitingFor(ctx, p.Admin, masters, topic)
+// doubtWaiting warns of the messages that waitingFor has not counted, for a change that loses them.
+func (p *Plan) doubtWaiting(topic string, waiting messageadmin.Waiting, err error) {
 	p.doubt(err)
 	if waiting.Unknown > 0 {
 		p.Warn(safety.Unchecked, protocol.Say("the brokers cannot tell how many of their %d delayed messages wait for topic %s",
 			waiting.Unknown, topic))
 	}
-	return waiting
 }
 
 // loseKept adds the removed messages that their topic keeps although they are consumed.

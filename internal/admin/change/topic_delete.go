@@ -31,37 +31,46 @@ func (c *DeleteTopic) Execute(ctx context.Context, p *Plan) ([]admin.Broker, err
 
 // Describe implements Change.
 func (c *DeleteTopic) Describe(ctx context.Context, p *Plan) error {
-	if _, err := p.Admin.Masters(ctx, p.Target); err != nil {
+	a, t := p.Admin, p.Target
+	ctx = a.LookUp(ctx, c.Topic)
+	if _, err := a.Masters(ctx, t); err != nil {
 		return err
 	}
+	masters, routeErr := a.MastersOfTopic(ctx, t, c.Topic)
+	awaitSpans := admin.Start(func() ([][]topicadmin.QueueSpan, error) {
+		return admin.Each("ask for the queues of topic "+c.Topic, masters, func(b admin.Broker) ([]topicadmin.QueueSpan, error) {
+			return topicadmin.RangesAt(ctx, a, b, c.Topic)
+		})
+	})
+	awaitReaders := admin.Start(func() ([]reader, error) { return readersOf(ctx, a, t, c.Topic) })
+	awaitWaiting := admin.Start(func() (messageadmin.Waiting, error) { return waitingFor(ctx, a, masters, c.Topic) })
+
 	// A broker group without a master applies the deletion later, so its messages count, too.
-	if absent := p.Admin.MayHaveTopic(ctx, p.Admin.Absent(p.Target), c.Topic); len(absent) > 0 {
+	if absent := a.MayHaveTopic(ctx, a.Absent(t), c.Topic); len(absent) > 0 {
 		p.doubt(&admin.AbsentError{Groups: absent})
 	}
-	if away, _ := p.Admin.TopicWithoutMaster(ctx, p.Target, c.Topic); len(away) > 0 {
+	if away, _ := a.TopicWithoutMaster(ctx, t, c.Topic); len(away) > 0 {
 		p.doubt(fmt.Errorf("%s: %w", admin.FirstOf(admin.SortedKeys(away)), admin.ErrNoMaster))
 	}
-	masters, err := p.Admin.MastersOfTopic(ctx, p.Target, c.Topic)
-	if errors.Is(err, admin.ErrNoTopic) && !p.NeedsAnswer() {
-		if missing, ok := errors.AsType[*admin.MissingError](err); ok && missing.Elsewhere != "" {
+	if errors.Is(routeErr, admin.ErrNoTopic) && !p.NeedsAnswer() {
+		if missing, ok := errors.AsType[*admin.MissingError](routeErr); ok && missing.Elsewhere != "" {
 			return nil // A deletion at this broker can be repeated.
 		}
-		return err
+		return routeErr
 	}
-	if err != nil {
-		p.doubt(err)
+	if routeErr != nil {
+		p.doubt(routeErr)
 		return nil
 	}
-	if !p.Target.IsWhole() {
-		p.Warnings = append(p.Warnings, safety.PartialDeletion(ctx, p.Admin, p.Target, c.Topic, masters)...)
+	if !t.IsWhole() {
+		p.Warnings = append(p.Warnings, safety.PartialDeletion(ctx, a, t, c.Topic, masters)...)
 	}
-	spans, err := admin.Each("ask for the queues of topic "+c.Topic, masters, func(b admin.Broker) ([]topicadmin.QueueSpan, error) {
-		return topicadmin.RangesAt(ctx, p.Admin, b, c.Topic)
-	})
+	spans, err := awaitSpans()
 	p.doubt(err)
-	c.describeStored(ctx, p, spans)
+	c.describeStored(ctx, p, spans, awaitReaders)
 
-	waiting := p.countWaiting(ctx, masters, c.Topic)
+	waiting, err := awaitWaiting()
+	p.doubtWaiting(c.Topic, waiting, err)
 	p.Lose(LostTimed(waiting.Timed))
 	p.Lose(Item{Kind: Delayed, Count: waiting.Delayed, Text: protocol.Say("delayed messages that will never be delivered: %d",
 		waiting.Delayed)})
@@ -73,7 +82,7 @@ func (c *DeleteTopic) Describe(ctx context.Context, p *Plan) error {
 }
 
 // describeStored adds the stored messages and their retries. byBroker has the queues of the topic.
-func (c *DeleteTopic) describeStored(ctx context.Context, p *Plan, byBroker [][]topicadmin.QueueSpan) {
+func (c *DeleteTopic) describeStored(ctx context.Context, p *Plan, byBroker [][]topicadmin.QueueSpan, awaitReaders func() ([]reader, error)) {
 	var spans []topicadmin.QueueSpan
 	var stored, arrived int64
 	for _, atBroker := range byBroker {
@@ -85,10 +94,12 @@ func (c *DeleteTopic) describeStored(ctx context.Context, p *Plan, byBroker [][]
 	}
 	p.Cause(Item{Kind: Stored, Count: stored, Text: protocol.Say("stored messages that are deleted: %d", stored)})
 
-	readers, err := readersOf(ctx, p, c.Topic)
+	if stored > 0 {
+		p.loseKept(ctx, c.Topic, spans)
+	}
+	readers, err := awaitReaders()
 	if stored > 0 { // A user without rights to the groups can still delete an empty topic.
 		p.doubt(err)
-		p.loseKept(ctx, c.Topic, spans)
 	}
 	for i := range readers {
 		r := &readers[i]

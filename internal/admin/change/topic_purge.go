@@ -120,7 +120,7 @@ func (c *Purge) confine(ctx context.Context, p *Plan) error {
 
 // describeUnread adds which of the removed messages are unread. It fails if another attempt could count them.
 func (c *Purge) describeUnread(ctx context.Context, p *Plan, removed int64) error {
-	readers, err := readersOf(ctx, p, c.Topic)
+	readers, err := readersOf(ctx, p.Admin, p.Target, c.Topic)
 	if safety.IsFailure(err) {
 		return safety.Warnings{safety.CannotCheck(err)}.Incomplete()
 	}

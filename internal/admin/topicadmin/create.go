@@ -43,11 +43,13 @@ func CreateTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protoc
 	if err := checkTopic(cfg); err != nil {
 		return Created{}, err
 	}
-	there, err := a.MastersOfTopic(ctx, t, cfg.TopicName)
+	before := a.LookUp(ctx, cfg.TopicName)
+	awaitOrder := admin.Start(func() (*OrderConf, error) { return OrderConfOf(before, a, cfg.TopicName), nil })
+	there, err := a.MastersOfTopic(before, t, cfg.TopicName)
 	if err != nil && !errors.Is(err, admin.ErrNoTopic) {
 		return Created{}, err
 	}
-	absent, err := a.AbsentWith(ctx, t, cfg.TopicName)
+	absent, err := a.AbsentWith(before, t, cfg.TopicName)
 	_, unknown := errors.AsType[*admin.AbsentError](err)
 	existsAnyway := unknown && len(there) > 0
 	if err != nil && !existsAnyway {
@@ -64,13 +66,13 @@ func CreateTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protoc
 	for _, b := range there {
 		exists.At = append(exists.At, b.Name)
 	}
-	masters, err := ChooseMasters(ctx, a, t, cfg, exists.At)
+	masters, err := ChooseMasters(before, a, t, cfg, exists.At)
 	if err != nil {
 		return Created{}, err
 	}
-	missing, err := WhereToCreate(masters, exists, func() (bool, error) { return isUnusedWith(ctx, a, t, cfg) })
+	missing, err := WhereToCreate(masters, exists, func() (bool, error) { return isUnusedWith(before, a, t, cfg) })
 	if len(exists.Missing) > 0 {
-		configs, _ := TopicConfigs(ctx, a, t, cfg.TopicName) // They only improve the error.
+		configs, _ := TopicConfigs(before, a, t, cfg.TopicName) // They only improve the error.
 		if slices.ContainsFunc(slices.Collect(maps.Values(configs)), belongsOnOneGroup) {
 			exists.Missing = nil
 		}
@@ -78,7 +80,8 @@ func CreateTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protoc
 	if err != nil {
 		return Created{}, err
 	}
-	added, err := setTopicAtAll(ctx, a, missing, cfg, true)
+	order, _ := awaitOrder()
+	added, err := setTopicAndOrder(ctx, a, missing, cfg, true, order)
 	return Created{Added: added, Existed: exists.At}, err
 }
 

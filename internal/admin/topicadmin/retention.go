@@ -54,27 +54,29 @@ func (r Retention) Time() string {
 	return textvalue.FormatHours(*r.Hours)
 }
 
-// Retentions returns the retention of a topic at each broker in configs, which is the result of TopicConfigs. If the
-// settings of a broker cannot be read, for example without the right, its result has only what the topic defines.
-func Retentions(
-	ctx context.Context, a *admin.Conn, t admin.Target, topic string, configs map[string]*protocol.TopicConfig,
-) map[string]Retention {
-	masters, _ := a.MastersOfTopic(ctx, t, topic)
+// ConfigsWithRetention is like TopicConfigs, but also returns the retention at each broker in configs. If the settings
+// of a broker cannot be read, for example without the right, its retention has only what the topic defines.
+func ConfigsWithRetention(
+	ctx context.Context, a *admin.Conn, t admin.Target, topic string,
+) (configs map[string]*protocol.TopicConfig, retentions map[string]Retention, err error) {
+	masters, err := a.MastersOfTopic(ctx, t, topic)
+	if err != nil {
+		return nil, nil, err
+	}
+	awaitConfigs := admin.Start(func() (map[string]*protocol.TopicConfig, error) { return configsAt(ctx, a, masters, topic) })
 	answers, _ := admin.Each("ask for the settings", masters, func(b admin.Broker) (map[string]string, error) {
-		if configs[b.Name] == nil {
-			return nil, nil // do not wait again for a broker that has just failed
-		}
 		return a.SettingsAt(ctx, admin.NodeSettings(admin.Node{Broker: b}))
 	})
 	settings := map[string]map[string]string{}
 	for i, values := range answers {
 		settings[masters[i].Name] = values
 	}
-	retentions := map[string]Retention{}
+	configs, err = awaitConfigs()
+	retentions = map[string]Retention{}
 	for broker, cfg := range configs {
 		retentions[broker] = retentionAt(settings[broker], cfg.Attributes)
 	}
-	return retentions
+	return configs, retentions, err
 }
 
 // retentionAt returns the retention of a topic at a broker. The broker's settings are nil if they are unknown.

@@ -43,10 +43,21 @@ func SetTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.
 
 // setTopicAtAll sets a topic at masters. isNew is protocol.CreateTopicHeader.New.
 func setTopicAtAll(ctx context.Context, a *admin.Conn, masters []admin.Broker, cfg *protocol.TopicConfig, isNew bool) ([]admin.Broker, error) {
-	order := OrderConfOf(ctx, a, cfg.TopicName)
+	return setTopicAndOrder(ctx, a, masters, cfg, isNew, OrderConfOf(ctx, a, cfg.TopicName))
+}
+
+// setTopicAndOrder is setTopicAtAll for a caller that has read the topic's OrderConf.
+func setTopicAndOrder(
+	ctx context.Context, a *admin.Conn, masters []admin.Broker, cfg *protocol.TopicConfig, isNew bool, order *OrderConf,
+) ([]admin.Broker, error) {
 	done, _, err := a.ChangeAll(ctx, "set topic "+cfg.TopicName, masters, false, topicRequest(cfg, isNew))
 	err = attr.Topic.Explain(err, cfg.Attributes)
-	AwaitRoute(ctx, a, cfg, withoutClosing(ctx, a, cfg, done))
+	switch {
+	case isNew: // It has no queues that are closing.
+		AwaitRoute(ctx, a, cfg, done)
+	case len(done) > 0 && !routeTells(ctx, a, cfg, done):
+		AwaitRoute(ctx, a, cfg, withoutClosing(ctx, a, cfg, done))
+	}
 	if len(done) > 0 {
 		noticeIneffective(ctx, a, done[0], cfg)
 	}
@@ -59,9 +70,6 @@ func setTopicAtAll(ctx context.Context, a *admin.Conn, masters []admin.Broker, c
 // withoutClosing returns the brokers that have a topic's new number of readable queues. It tells the user about the
 // others, which keep the removed queues until they are consumed.
 func withoutClosing(ctx context.Context, a *admin.Conn, cfg *protocol.TopicConfig, brokers []admin.Broker) []admin.Broker {
-	if len(brokers) == 0 || routeTells(ctx, a, cfg, brokers) {
-		return brokers
-	}
 	return slices.DeleteFunc(slices.Clone(brokers), func(b admin.Broker) bool {
 		now, err := TopicConfigAt(ctx, a, b.Addr, cfg.TopicName)
 		if err != nil || now.Attributes[attr.ReadQueuesTarget] == "" || now.ReadQueueNums <= cfg.ReadQueueNums {
@@ -230,16 +238,17 @@ func attributeChanges(changes map[string]string) string {
 // do not notice that a broker no longer has a topic. If a master does not delete it and no deletion is recorded, name servers are left alone: the
 // topic still exists. The error is ErrNoTopic when no broker has the topic.
 func DeleteTopic(ctx context.Context, a *admin.Conn, t admin.Target, topic string) ([]admin.Broker, error) {
-	old, err := a.TopicRoute(ctx, topic)
+	before := a.LookUp(ctx, topic)
+	old, err := a.TopicRoute(before, topic)
 	if errors.Is(err, admin.ErrNoTopic) {
-		if defined, unknown := a.TopicWithoutMaster(ctx, t, topic); len(defined) > 0 || unknown != nil {
+		if defined, unknown := a.TopicWithoutMaster(before, t, topic); len(defined) > 0 || unknown != nil {
 			old, err = new(protocol.TopicRouteData), unknown
 		}
 	}
 	if err != nil {
 		return nil, err
 	}
-	masters, err := a.Masters(ctx, t)
+	masters, err := a.Masters(before, t)
 	if err != nil {
 		return nil, err
 	}
@@ -326,6 +335,10 @@ func TopicConfigs(ctx context.Context, a *admin.Conn, t admin.Target, topic stri
 	if err != nil {
 		return nil, err
 	}
+	return configsAt(ctx, a, masters, topic)
+}
+
+func configsAt(ctx context.Context, a *admin.Conn, masters []admin.Broker, topic string) (map[string]*protocol.TopicConfig, error) {
 	results, err := admin.Each("ask for topic "+topic, masters, func(b admin.Broker) (*protocol.TopicConfig, error) {
 		return TopicConfigAt(ctx, a, b.Addr, topic)
 	})

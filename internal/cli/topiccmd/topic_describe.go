@@ -95,17 +95,25 @@ type queueLine struct {
 // describeTopic queries the cluster. If some queries failed, it returns an error and the rest of the description; nil
 // if the topic does not exist.
 func describeTopic(cmd *cobra.Command, a *admin.Conn, t admin.Target, topic string) (*topicDescription, error) {
-	ctx := cmd.Context()
+	ctx := a.LookUp(cmd.Context(), topic)
 	data, err := a.TopicRoute(ctx, topic)
 	if err != nil {
 		return nil, err
 	}
-	d := &topicDescription{Topic: topic, Brokers: []topicAtBroker{}, Queues: []queueLine{}, Groups: []string{}}
-	configs, configErr := topicadmin.TopicConfigs(ctx, a, t, topic)
-	if configs == nil {
-		return nil, configErr // the target is wrong
+	if _, err := a.MastersOfTopic(ctx, t, topic); err != nil {
+		return nil, err // the target is wrong
 	}
-	retentions := topicadmin.Retentions(ctx, a, t, topic, configs)
+	awaitStats := admin.Start(func() (map[protocol.MessageQueue]protocol.TopicOffset, error) {
+		return topicadmin.TopicStats(ctx, a, t, topic)
+	})
+	awaitGroups := admin.Start(func() ([]string, error) { return topicadmin.VisibleTopicGroups(ctx, a, t, topic) })
+	awaitSize := admin.Start(func() (*protocol.TopicSize, error) { return topicadmin.Size(ctx, a, t, topic) })
+	awaitHolds := admin.Start(func() (map[string]protocol.LogHolds, error) { return topicadmin.Holds(ctx, a, t, topic) })
+	d := &topicDescription{Topic: topic, Brokers: []topicAtBroker{}, Queues: []queueLine{}, Groups: []string{}}
+	configs, retentions, configErr := topicadmin.ConfigsWithRetention(ctx, a, t, topic)
+	if configs == nil {
+		return nil, configErr
+	}
 	for _, q := range data.QueueDatas {
 		if t != (admin.Target{}) && configs[q.BrokerName] == nil {
 			continue
@@ -122,20 +130,24 @@ func describeTopic(cmd *cobra.Command, a *admin.Conn, t admin.Target, topic stri
 		}
 		d.Brokers = append(d.Brokers, at)
 	}
-	stats, statsErr := topicadmin.TopicStats(ctx, a, t, topic)
+	stats, statsErr := awaitStats()
 	for _, q := range slices.SortedFunc(maps.Keys(stats), protocol.MessageQueue.Compare) {
 		s := stats[q]
 		d.Queues = append(d.Queues, queueLine{Broker: q.BrokerName, Queue: q.QueueID, First: s.MinOffset, Next: s.MaxOffset, LastAt: render.Moment(s.LastUpdateTimestamp)})
 	}
 	d.addPartitions()
-	groups, groupsErr := topicadmin.VisibleTopicGroups(ctx, a, t, topic)
+	groups, groupsErr := awaitGroups()
 	d.Groups = append(d.Groups, groups...)
 	d.lacksQueues, d.lacksGroups = statsErr != nil, groupsErr != nil
 	if statsErr == nil {
-		d.addSize(topicadmin.Size(ctx, a, t, topic))
+		d.addSize(awaitSize())
 	}
 	if statsErr == nil && groupsErr == nil {
-		d.addHolds(cmd, a, t)
+		holds, err := awaitHolds()
+		if err != nil { // The description is useful without them.
+			a.Notice("the groups that hold the log are not known: %v", err)
+		}
+		d.addHolds(holds)
 	}
 	var dedupErr error
 	if route.New(topic, data).Dedup && statsErr == nil {

@@ -8,22 +8,13 @@ import (
 	"io"
 	"strconv"
 
-	"github.com/spf13/cobra"
-
-	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// addHolds adds the groups whose unread messages hold the log. The description is useful without them, so a failure
-// is only a notice.
-func (d *topicDescription) addHolds(cmd *cobra.Command, a *admin.Conn, t admin.Target) {
-	holds, err := topicadmin.Holds(cmd.Context(), a, t, d.Topic)
-	if err != nil {
-		a.Notice("the groups that hold the log are not known: %v", err)
-	}
+// addHolds adds the groups whose unread messages hold the log.
+func (d *topicDescription) addHolds(holds map[string]protocol.LogHolds) {
 	for i := range d.Brokers {
 		b := &d.Brokers[i]
 		b.UnreadHours = holds[b.Broker].UnreadHours

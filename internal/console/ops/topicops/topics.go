@@ -271,11 +271,10 @@ func ShowTopic(ctx context.Context, c *api.Call, in *topicQuery) (*TopicPage, er
 	})
 	p.Groups = len(groups)
 	p.Messages = withoutGaps(p.Messages, p.Size)
-	configs, err := topicadmin.TopicConfigs(ctx, c.Admin, c.Target, in.Topic)
+	configs, retentions, err := topicadmin.ConfigsWithRetention(ctx, c.Admin, c.Target, in.Topic)
 	if err = c.Partial(err); err != nil {
 		return nil, err
 	}
-	retentions := topicadmin.Retentions(ctx, c.Admin, c.Target, in.Topic, configs)
 	holds, _ := topicadmin.Holds(ctx, c.Admin, c.Target, in.Topic) // A broker that fails has its warning already.
 	for _, broker := range slices.Sorted(maps.Keys(configs)) {
 		t := configs[broker]
