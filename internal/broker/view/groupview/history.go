@@ -14,6 +14,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/multisend"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -99,8 +100,8 @@ func (v *View) obstacle(group, topic string) protocol.Obstacle {
 	return ""
 }
 
-// consumedAtATime is the number of messages of one ReadConsumed.
-const consumedAtATime = 32
+// consumedAtATime is the most messages of one ReadConsumed. A replay sends their copies in one request, with one sync.
+const consumedAtATime = multisend.MaxMessages
 
 // ReadConsumed returns the next records of a queue that are for a group, and the offset at which to continue. It reads
 // the disk.
@@ -117,6 +118,7 @@ func (v *View) ReadConsumed(h *protocol.ReadConsumedHeader, memory *budget.Reser
 		QueueID:    h.QueueID,
 		Offset:     h.Offset,
 		MaxCount:   consumedAtATime,
+		Large:      true,
 		Filter:     v.filterOf(h, origin),
 		Inspection: true,
 		Memory:     memory,
