@@ -118,15 +118,3 @@ func (s *Service) locate(h *hold) (oldest readers.Span) {
 	}
 	return oldest
 }
-
-// physicalOffset returns the position of the first message of a span. If the message has moved to a segment, or the queue
-// cannot be read there, the result is the start of the log.
-func (s *Service) physicalOffset(span readers.Span) int64 {
-	st := s.parts.Load().Store
-	entries := st.Local().Entries(span.Queue.Topic, span.Queue.QueueID, span.From, 1)
-	if len(entries) > 0 && !entries[0].Filler() {
-		return entries[0].PhysicalOffset
-	}
-	begin, _ := st.LogRange()
-	return begin
-}

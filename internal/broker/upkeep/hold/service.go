@@ -77,6 +77,8 @@ type Service struct {
 	// found has the holds that Wanted has found since the last survey, which saves the next survey from searching them.
 	found vsync.Pointer[[]*topicHolds]
 	scans scans
+	// times and positions have the store times and physical offsets of the messages with which backlogs begin.
+	times, positions heads
 	// attended has the holds that were found with a member. alive also has those that had lost nothing, and abandoned
 	// those that were found abandoned.
 	attended, alive, abandoned sightings

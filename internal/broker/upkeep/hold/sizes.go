@@ -56,7 +56,7 @@ func (s *Service) describe(ctx context.Context, in *topicHolds, r *room) []proto
 	weights := make([]int64, len(in.holds))
 	for i, h := range in.holds {
 		oldest := s.locate(h)
-		h.Oldest = max(p.Store.TimeOf(oldest.Queue.Topic, oldest.Queue.QueueID, oldest.From), 0)
+		h.Oldest = max(s.timeOf(oldest.Queue, oldest.From), 0)
 		h.LogBytes = r.logEnd - h.begin
 		for _, span := range h.spans {
 			h.Bytes += sizes[span.Queue](span.From, span.End)

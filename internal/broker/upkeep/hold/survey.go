@@ -17,8 +17,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// restFactor is how many times as long as a survey has taken the next one waits at least.
-const restFactor = 50
+// restAfter returns how long the next search of all topics waits at least. Searches take 0.5 % of the time, and up to 2 %
+// where their results would otherwise get older than a minute.
+func restAfter(took time.Duration) time.Duration { return max(min(200*took, time.Minute), 50*took) }
 
 // survey has the holds of all topics. It is not modified after it is published.
 type survey struct {
@@ -32,11 +33,15 @@ func (s *Service) run(ctx context.Context) error {
 	s.leadsSince.Store(new(time.Now()))
 	s.found.Store(nil)
 	defer s.surveyed.Store(nil)
+	defer s.times.stop()
+	defer s.positions.stop()
 	for {
 		began := time.Now()
+		s.times.age()
+		s.positions.age()
 		s.surveyed.Store(s.survey(ctx))
 		s.scans.forgetUnused()
-		if !sleep.For(ctx, max(s.d.Config().Interval, restFactor*time.Since(began))) {
+		if !sleep.For(ctx, max(s.d.Config().Interval, restAfter(time.Since(began)))) {
 			return nil
 		}
 	}

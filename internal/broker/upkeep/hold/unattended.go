@@ -88,7 +88,7 @@ func (s *Service) searchUnattended(ctx context.Context, last *unattended) *unatt
 		}
 		return ctx.Err() == nil
 	})
-	next.expires = time.Now().Add(max(unattendedRest, restFactor*time.Since(began)))
+	next.expires = time.Now().Add(max(unattendedRest, restAfter(time.Since(began))))
 	return next
 }
 
@@ -142,7 +142,7 @@ func (s *Service) unattendedIn(ctx context.Context, t *topic.Config, leftAt map[
 	in.holds = slices.DeleteFunc(in.holds, func(h *hold) bool { return h.State != protocol.HoldIdle || !needsMember(h.Group) })
 	for _, h := range in.holds {
 		span := s.locate(h)
-		oldest := st.TimeOf(span.Queue.Topic, span.Queue.QueueID, span.From)
+		oldest := s.timeOf(span.Queue, span.From)
 		since := max(oldest, leftAt[h.Group].UnixMilli()) // A deployment leaves even an old backlog without members.
 		if oldest <= 0 || now.Sub(time.UnixMilli(since)) < s.patience(h.Group) {
 			continue

@@ -245,7 +245,7 @@ func (s *Service) unreadTime() (kept time.Duration) {
 // firstAfter returns the first offset in w whose message was stored after a time, or w.End.
 func (s *Service) firstAfter(ctx context.Context, w *Want, t time.Time) (int64, error) {
 	p := s.parts.Load()
-	if p.Store.TimeOf(w.Queue.Topic, w.Queue.QueueID, w.From) > t.UnixMilli() {
+	if s.timeOf(w.Queue, w.From) > t.UnixMilli() {
 		return w.From, nil
 	}
 	offset, err := p.OffsetByTime(ctx, w.Queue, t.UnixMilli()+1)
