@@ -6,7 +6,6 @@ package metrics
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
@@ -66,7 +65,15 @@ func (m *labeledMetric) Write(out *dto.Metric) error {
 	if err := m.Metric.Write(out); err != nil {
 		return err
 	}
-	out.Label = slices.Concat(m.collector.labels, out.Label) // a copy: collectors keep their slices
-	slices.SortFunc(out.Label, func(a, b *dto.LabelPair) int { return strings.Compare(a.GetName(), b.GetName()) })
+	added, own := m.collector.labels, out.Label
+	all := make([]*dto.LabelPair, 0, len(added)+len(own)) // a copy: collectors keep their slices
+	for _, label := range own {                           // Both lists are sorted by name.
+		for len(added) > 0 && added[0].GetName() < label.GetName() {
+			all = append(all, added[0])
+			added = added[1:]
+		}
+		all = append(all, label)
+	}
+	out.Label = append(all, added...)
 	return nil
 }

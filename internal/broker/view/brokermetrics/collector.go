@@ -3,7 +3,10 @@
 
 package brokermetrics
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
+)
 
 // scraped is a prometheus.Collector for metrics whose values are read during a scrape.
 type scraped struct {
@@ -29,6 +32,29 @@ func (s *scraped) describe(name, help string, labels ...string) *prometheus.Desc
 
 func gaugeOf[V int | int64 | float64](d *prometheus.Desc, v V, labels ...string) prometheus.Metric {
 	return prometheus.MustNewConstMetric(d, prometheus.GaugeValue, float64(v), labels...)
+}
+
+// sharedGauge is like the result of gaugeOf, but gauges with the same labels can share them. Building the labels takes
+// most of the time and memory of gaugeOf.
+type sharedGauge struct {
+	desc   *prometheus.Desc
+	labels []*dto.LabelPair // is a result of prometheus.MakeLabelPairs
+	value  float64
+	gauge  dto.Gauge
+}
+
+func sharedGaugeOf(d *prometheus.Desc, v int64, labels []*dto.LabelPair) prometheus.Metric {
+	g := &sharedGauge{desc: d, labels: labels, value: float64(v)}
+	g.gauge.Value = &g.value
+	return g
+}
+
+func (g *sharedGauge) Desc() *prometheus.Desc { return g.desc }
+
+func (g *sharedGauge) Write(out *dto.Metric) error {
+	out.Label = g.labels
+	out.Gauge = &g.gauge
+	return nil
 }
 
 func counterOf[V int | int64 | uint64](d *prometheus.Desc, v V, labels ...string) prometheus.Metric {

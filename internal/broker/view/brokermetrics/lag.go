@@ -27,8 +27,15 @@ type lagMetrics struct {
 	matching                                     *prometheus.Desc
 
 	mu vsync.Mutex
-	// times caches the store times, in milliseconds, of the messages at which groups stood in the previous scrape.
-	times map[position]int64
+	// times caches the store times of the messages at which groups stood in the previous scrape.
+	times   map[position]*storeTime
+	scrapes int
+}
+
+// storeTime is a time in milliseconds, with the number of the last scrape that has used it.
+type storeTime struct {
+	ms     int64
+	scrape int
 }
 
 // position identifies a message in a queue.
@@ -47,7 +54,7 @@ const lagTime = time.Second
 const EstimateTime = time.Second
 
 func (src *Sources) lagMetrics(limit *seriesLimit) prometheus.Collector {
-	m := &lagMetrics{src: src, limit: limit, times: map[position]int64{}}
+	m := &lagMetrics{src: src, limit: limit, times: map[position]*storeTime{}}
 	labels := consumerLabelNames
 	m.messages = m.describe("rocketmq_consumer_lag_messages", "Messages that a group has not consumed.", labels...)
 	m.latency = m.describe("rocketmq_consumer_lag_latency_milliseconds",
@@ -76,9 +83,9 @@ func (m *lagMetrics) read(out chan<- prometheus.Metric) {
 	defer m.mu.Unlock()
 	name := func(c consumed) [2]string { return [2]string{c.topic, c.group} }
 	pairs := atMostRanked(m.limit, m.consumed(), name, lightGroupsLast)
-	r := &lagReader{lagMetrics: m, now: time.Now(), seen: map[position]int64{},
-		estimator: m.src.View.Backlog, laneTime: EstimateTime}
-	lags := map[consumerLabels]lag{}
+	m.scrapes++
+	r := &lagReader{lagMetrics: m, now: time.Now(), estimator: m.src.View.Backlog, laneTime: EstimateTime}
+	lags := make(map[consumerLabels]lag, len(pairs))
 	for _, c := range pairs {
 		l, ok := r.lag(c)
 		if !ok {
@@ -90,21 +97,22 @@ func (m *lagMetrics) read(out chan<- prometheus.Metric) {
 		}
 		lags[series] = l
 	}
+	now := m.src.Store.TimeOfDay()
 	for _, series := range slices.SortedFunc(maps.Keys(lags), consumerLabels.compare) {
 		l := lags[series]
-		labels := series.values()
-		out <- gaugeOf(m.messages, l.messages, labels...)
-		out <- gaugeOf(m.inflight, l.messages-l.ready, labels...)
-		out <- gaugeOf(m.ready, l.ready, labels...)
+		labels := prometheus.MakeLabelPairs(m.messages, series.values())
+		out <- sharedGaugeOf(m.messages, l.messages, labels)
+		out <- sharedGaugeOf(m.inflight, l.messages-l.ready, labels)
+		out <- sharedGaugeOf(m.ready, l.ready, labels)
 		if l.matchingKnown {
-			out <- gaugeOf(m.matching, l.matching, labels...)
+			out <- sharedGaugeOf(m.matching, l.matching, labels)
 		}
 		if l.timesKnown {
-			out <- gaugeOf(m.latency, Age(m.src.Store.TimeOfDay(), l.consumedTo), labels...)
-			out <- gaugeOf(m.queueing, Age(m.src.Store.TimeOfDay(), l.pulledTo), labels...)
+			out <- sharedGaugeOf(m.latency, Age(now, l.consumedTo), labels)
+			out <- sharedGaugeOf(m.queueing, Age(now, l.pulledTo), labels)
 		}
 	}
-	m.times = r.seen
+	maps.DeleteFunc(m.times, func(_ position, t *storeTime) bool { return t.scrape != m.scrapes })
 }
 
 // Age returns the number of milliseconds since the store time ms. If ms is 0, there is no message, and the result is 0.
@@ -182,8 +190,7 @@ func earlier(a, b int64) int64 {
 // lagReader computes the lags of one scrape.
 type lagReader struct {
 	*lagMetrics
-	now  time.Time
-	seen map[position]int64 // the store times used in this scrape, which become the next scrape's cache
+	now time.Time
 
 	estimator  backlog.Estimator
 	estimating time.Duration // the time spent so far on estimates for filters
@@ -269,18 +276,15 @@ func (r *lagReader) oldest(l *lag, ms *int64, at position, end int64) {
 	if at.offset >= end {
 		return
 	}
-	stored, ok := r.times[at]
-	if !ok {
-		stored, ok = r.seen[at]
+	stored := r.times[at]
+	if stored == nil {
+		if !r.hasTime() {
+			l.timesKnown = false
+			return
+		}
+		stored = &storeTime{ms: r.src.Store.TimeOf(at.topic, at.queue, at.offset)}
+		r.times[at] = stored
 	}
-	if !ok && r.hasTime() {
-		stored = r.src.Store.TimeOf(at.topic, at.queue, at.offset)
-		ok = true
-	}
-	if !ok {
-		l.timesKnown = false
-		return
-	}
-	r.seen[at] = stored
-	*ms = earlier(*ms, max(stored, 0))
+	stored.scrape = r.scrapes
+	*ms = earlier(*ms, max(stored.ms, 0))
 }
