@@ -71,6 +71,7 @@ func NewProduce() *cobra.Command {
 			"if the topic has no queue to write to.\n\n" +
 			"After the first 100 lines, up to 256 consecutive lines share a request and, without a sharding key,\n" +
 			"a queue. Each queue still gets its share of the lines, in order, and no line waits for further input.\n" +
+			"With --shard-by-key, up to 256 lines for each queue are sent at the same time.\n" +
 			"Delayed and large messages, and topics with deduplication or compaction, use one request each.\n\n" +
 			"If a broker creates the topic for the first message, the command says so on standard error.\n\n" +
 			"Lines in UTF-16 are sent as UTF-8, and a byte order mark is left out. Use --whole for binary data.",

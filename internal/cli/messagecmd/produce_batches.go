@@ -3,8 +3,9 @@
 
 package messagecmd
 
-// Lines are sent in batches, one batch after another. Concurrent sends would be about as fast, but a
-// retry could then put a line behind later ones.
+// Lines are sent in batches, one batch after another. Concurrent sends would be faster, but a
+// retry could then put a line behind later ones. Lines with keys never change their queue, so the batches of
+// different queues are sent at the same time.
 
 import (
 	"context"
@@ -27,6 +28,8 @@ const (
 	batchLines   = 256
 	// batchedBytes limits a line in a batch, and also what the flags add to it. Larger bodies are sent compressed.
 	batchedBytes = 4 << 10
+	// lineOverhead is about what a message in a batch has besides its body and its key.
+	lineOverhead = 100
 	// quotaPause and quotaPatience control the wait for a quota. At one message a second, a batch uses 256 seconds.
 	quotaPause    = 100 * time.Millisecond
 	quotaPatience = 5 * time.Minute
@@ -48,6 +51,7 @@ type lineSender struct {
 	streak       int       // the sends that have succeeded since the last failure
 	stopped      bool      // true if further sends would fail
 	patientUntil time.Time // the end of the time in which sends wait for a quota
+	keyedBytes   int       // the size up to which more than batchLines lines with keys are sent together
 }
 
 // mayBatch reports whether brokers treat the messages alike in a batch.
@@ -121,11 +125,39 @@ func (s *lineSender) flush(ctx context.Context) {
 			rest = rest[1:]
 			continue
 		}
+		if s.flags.shardByKey {
+			rest = rest[s.sendKeyed(ctx, rest):]
+			continue
+		}
 		for i := 0; i < batches && s.streak >= singlesFirst && !s.stopped; i++ {
 			s.sendBatch(ctx, rest[:lines])
 			rest = rest[lines:]
 		}
 	}
+}
+
+// sendKeyed sends the first of some lines with keys, at most batchLines to each queue, and returns their number. All
+// share one timeout, so their size grows only while they need a small part of it.
+func (s *lineSender) sendKeyed(ctx context.Context, lines []*client.Message) (n int) {
+	queues, _ := s.producer.Queues(ctx, s.template.Topic) // The send reports the error.
+	counts := make([]int, max(len(queues), 1))
+	bytes := 0
+	for _, m := range lines {
+		q := message.QueueOfKey(m.ShardingKey, len(counts))
+		if counts[q] == batchLines || (n >= batchLines && bytes >= s.keyedBytes) {
+			break
+		}
+		counts[q]++
+		bytes += len(m.Body) + len(m.ShardingKey) + lineOverhead
+		n++
+	}
+	began := time.Now()
+	s.sendBatch(ctx, lines[:n])
+	s.keyedBytes = bytes / 2
+	if time.Since(began) < s.flags.timeout/8 {
+		s.keyedBytes = 2 * bytes
+	}
+	return n
 }
 
 // roundSize returns the number of queues that the producer takes in turn.
@@ -181,10 +213,12 @@ func (s *lineSender) sendWithinQuota(ctx context.Context, batch []*client.Messag
 			}
 		}
 		got, err := s.producer.SendBatch(ctx, unsent)
+		now := time.Now()
 		for n, i := range indexes {
 			errs[i] = err
 			if n < len(got) && got[n].Stored() {
 				results[i] = got[n]
+				s.patientUntil = now.Add(quotaPatience)
 				if !errors.Is(err, client.ErrNotDurable) {
 					errs[i] = nil
 				}
