@@ -3,7 +3,7 @@
 
 package main
 
-// This file measures cells. A cell is one kind of work on a single server. Its reference is the cell that does similar
+// This file measures cells. A cell is one kind of work on one or three servers. Its reference is the cell that does similar
 // work by the plainest path, so a high ratio shows a feature that is slower than it should be.
 
 import (
@@ -32,6 +32,8 @@ type cell struct {
 // setup is a state of a server, with the cells that need it.
 type setup struct {
 	flags   []string
+	cluster bool          // selects three servers, each with a replica of three broker groups
+	delay   time.Duration // is added to each direction of all links of a cluster
 	prepare []step
 	cells   []cell
 }
@@ -51,7 +53,7 @@ func breadth(ctx context.Context, args []string) error {
 	flags.StringVar(&v.profiles, "profiles", "", "also write a CPU profile of each cell into this `directory`")
 	flags.IntVar(&v.rounds, "rounds", 3, "rounds for each cell; each figure is their median")
 	old := flags.String("old", "", "also measure this Goddard `program`, in alternating rounds")
-	names := flags.String("cells", "", "cells to measure with their references, separated by commas (default: all)")
+	names := flags.String("cells", "", "cells to measure with their references, separated by commas; * stands for any text (default: all)")
 	_ = flags.Parse(args) // exits after an error
 	if flags.NArg() > 0 || v.rounds < 1 {
 		return errors.New("want only flags, and at least one round; see -help")
@@ -83,17 +85,18 @@ func breadth(ctx context.Context, args []string) error {
 // choose returns the setups with only the named cells and their references. Without names, it returns all.
 func choose(all []setup, names string) (chosen []setup, err error) {
 	var known, wanted []string
+	patterns := strings.Split(names, ",")
 	for _, u := range all {
 		for _, c := range u.cells {
 			known = append(known, c.name)
-			if names == "" || slices.Contains(strings.Split(names, ","), c.name) {
+			if names == "" || slices.ContainsFunc(patterns, func(p string) bool { return matches(p, c.name) }) {
 				wanted = append(wanted, c.name, c.reference)
 			}
 		}
 	}
-	for name := range strings.SplitSeq(names, ",") {
-		if names != "" && !slices.Contains(known, name) {
-			return nil, fmt.Errorf("-cells: %q is none of %s", name, strings.Join(known, ", "))
+	for _, pattern := range patterns {
+		if names != "" && !slices.ContainsFunc(known, func(name string) bool { return matches(pattern, name) }) {
+			return nil, fmt.Errorf("-cells: %q is none of %s", pattern, strings.Join(known, ", "))
 		}
 	}
 	for _, u := range all {
@@ -105,7 +108,13 @@ func choose(all []setup, names string) (chosen []setup, err error) {
 	return chosen, nil
 }
 
-// measure starts a server of each program, and measures the cells of a setup.
+// matches reports whether a pattern such as "*@far" selects a name. An invalid pattern selects none.
+func matches(pattern, name string) bool {
+	ok, _ := filepath.Match(pattern, name)
+	return ok
+}
+
+// measure starts the servers of each program, and measures the cells of a setup.
 func (v *survey) measure(ctx context.Context, u setup) error {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
@@ -201,24 +210,25 @@ func (s *server) profile(c cell, path string) error {
 // table returns the results in Markdown.
 func (v *survey) table(chosen []setup) string {
 	var text strings.Builder
-	text.WriteString("| Cell | Server CPU us | Per second | Reference | CPU to reference | CPU to old | Rate to old |\n|---|---|---|---|---|---|---|\n")
+	text.WriteString("| Cell | Server CPU us | Per second | Reference | CPU to reference | Rate to reference | CPU to old | Rate to old |\n")
+	text.WriteString("|---|---|---|---|---|---|---|---|\n")
 	for _, u := range chosen {
 		for _, c := range u.cells {
 			own := v.results[c.name]
 			if len(own) == 0 {
 				continue
 			}
-			var toReference, cpuToOld, rateToOld string
-			if other := v.results[c.reference]; len(other) > 0 {
-				toReference = fmt.Sprintf("%.2f", own[0].serverCPU/other[0].serverCPU)
-			}
-			if len(own) > 1 {
-				cpuToOld = fmt.Sprintf("%.2f", own[0].serverCPU/own[1].serverCPU)
-				rateToOld = fmt.Sprintf("%.2f", own[0].rate/own[1].rate)
-			}
-			fmt.Fprintf(&text, "| %s | %.2f | %.0f | %s | %s | %s | %s |\n",
-				c.name, own[0].serverCPU, own[0].rate, c.reference, toReference, cpuToOld, rateToOld)
+			fmt.Fprintf(&text, "| %s | %.2f | %.0f | %s | %s | %s |\n",
+				c.name, own[0].serverCPU, own[0].rate, c.reference, ratios(own[0], v.results[c.reference]), ratios(own[0], own[1:]))
 		}
 	}
 	return text.String()
+}
+
+// ratios returns the two columns that compare a result with the first of some others. They are empty without one.
+func ratios(own figures, others []figures) string {
+	if len(others) == 0 {
+		return " | "
+	}
+	return fmt.Sprintf("%.2f | %.2f", own.serverCPU/others[0].serverCPU, own.rate/others[0].rate)
 }

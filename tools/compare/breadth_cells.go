@@ -41,7 +41,7 @@ var setups = []setup{
 			{name: "http-send", reference: "send", load: httpSend(1, 1024)},
 			{name: "http-batch", reference: "batch", load: httpSend(100, 100)},
 			{name: "grpc-send", reference: "send", load: shell(0, `grpcload send -addr $GRPC -topic out -depth 4 -secs 1`)},
-			{name: "kafka-produce", reference: "batch", load: kafkaProduce("out")},
+			{name: "kafka-produce", reference: "batch", load: kafkaProduce("out", 300_000)},
 		},
 	},
 	{
@@ -70,9 +70,9 @@ var setups = []setup{
 		cells: []cell{
 			{name: "pull", load: pullSmall},
 			{name: "pull-one", load: pullOne},
-			{name: "push", reference: "pull", load: consume(false)},
-			{name: "broadcast", reference: "push", load: consume(true)},
-			{name: "kafka-fetch", reference: "pull", load: kafkaFetch},
+			{name: "push", reference: "pull", load: consume(4*lineCount, false)},
+			{name: "broadcast", reference: "push", load: consume(4*lineCount, true)},
+			{name: "kafka-fetch", reference: "pull", load: kafkaFetch(4 * lineCount)},
 			{name: "export", reference: "pull", load: shell(4*lineCount, `"$G" topic export small >/dev/null`)},
 		},
 	},
@@ -120,4 +120,49 @@ var setups = []setup{
 			{name: "scrape", load: scrape}, // The unit is a scrape.
 		},
 	},
+	clusterSetup("@3", 0),
+	clusterSetup("@far", 5*time.Millisecond),
+}
+
+// clusterSetup returns the cells for three servers, whose names end in a suffix. With a delay, their rates show which
+// features wait for more round trips than their references.
+func clusterSetup(suffix string, delay time.Duration) setup {
+	const part = 20_000 // is the number of lines in the files "part" and "keyed"
+	const receive = `grpcload receive -addr $GRPC -topic plain -group $NEW -size 100 -n 20000`
+	cells := []cell{
+		{name: "send", load: shell(0, produceCommand+"out --connections 16 --depth 1 --duration 1s")},
+		{name: "batch", load: shell(0, produceCommand+"out --depth 4 --size 100 --batch 100 --duration 1s")},
+		{name: "http-send", reference: "send", load: httpSend(1, 1024)},
+		{name: "http-batch", reference: "batch", load: httpSend(100, 100)},
+		{name: "grpc-send", reference: "send", load: shell(0, `grpcload send -addr $GRPC -topic out -depth 4 -secs 1`)},
+		{name: "kafka-produce", reference: "batch", load: kafkaProduce("out", lineCount)},
+		{name: "produce-file", reference: "batch", load: shell(part, `"$G" produce out -q --file part`)},
+		{name: "produce-keys", reference: "batch", load: shell(part, `"$G" produce out -q --file keyed --key-separator : --shard-by-key`)},
+		{name: "import", reference: "batch", load: shell(part, `"$G" topic import out export.jsonl`)},
+		{name: "resend", reference: "batch", load: shell(deadLetters, `"$G" dlq resend dead --all --again --to-group >resent`)},
+		{name: "pull", load: shell(0, pullAll("small", 1))},
+		{name: "push", reference: "pull", load: consume(lineCount, false)},
+		{name: "kafka-fetch", reference: "pull", load: kafkaFetch(lineCount)},
+		{name: "export", reference: "pull", load: shell(lineCount, `"$G" topic export small >/dev/null`)},
+		{name: "grpc-receive", before: newGroup, load: shell(0, receive)},
+		{name: "http-receive", reference: "grpc-receive", load: httpReceive},
+		{
+			name: "replay", reference: "batch",
+			before: shell(0, createGroup+" && "+receive),
+			load:   shell(part, `"$G" group replay $NEW --from 1h --yes >replayed`),
+		},
+	}
+	for i := range cells {
+		cells[i].name += suffix
+		if cells[i].reference != "" {
+			cells[i].reference += suffix
+		}
+	}
+	prepare := []step{
+		shell(0, `head -20000 lines >part && sed 's/./&:/4' part >keyed && "$G" topic create out plain small`),
+		shell(0, `"$G" produce plain -q --file part && "$G" topic export plain --file export.jsonl`),
+		kafkaProduce("small", lineCount),
+		bury,
+	}
+	return setup{cluster: true, delay: delay, prepare: prepare, cells: cells}
 }

@@ -126,14 +126,13 @@ func scrape(s *server) (int, error) {
 	})
 }
 
-func kafkaProduce(topic string) step {
+func kafkaProduce(topic string, count int) step {
 	return func(s *server) (int, error) {
 		k, err := kgo.NewClient(kgo.SeedBrokers(s.addr(kafkaPort)), kgo.DefaultProduceTopic(topic), kgo.ProducerBatchCompression(kgo.NoCompression()))
 		if err != nil {
 			return 0, err
 		}
 		defer k.Close()
-		const count = 300_000
 		results := kgo.AbortingFirstErrPromise(k)
 		value := make([]byte, 100)
 		for range count {
@@ -143,20 +142,23 @@ func kafkaProduce(topic string) step {
 	}
 }
 
-func kafkaFetch(s *server) (count int, err error) {
-	k, err := kgo.NewClient(kgo.SeedBrokers(s.addr(kafkaPort)), kgo.ConsumeTopics("small"))
-	if err != nil {
-		return 0, err
+// kafkaFetch reads some messages of the topic "small".
+func kafkaFetch(wanted int) step {
+	return func(s *server) (count int, err error) {
+		k, err := kgo.NewClient(kgo.SeedBrokers(s.addr(kafkaPort)), kgo.ConsumeTopics("small"))
+		if err != nil {
+			return 0, err
+		}
+		defer k.Close()
+		ctx, cancel := context.WithTimeout(s.ctx, patience)
+		defer cancel()
+		for count < wanted && err == nil {
+			fetches := k.PollFetches(ctx)
+			count += fetches.NumRecords()
+			err = fetches.Err()
+		}
+		return count, err
 	}
-	defer k.Close()
-	ctx, cancel := context.WithTimeout(s.ctx, patience)
-	defer cancel()
-	for count < 4*lineCount && err == nil {
-		fetches := k.PollFetches(ctx)
-		count += fetches.NumRecords()
-		err = fetches.Err()
-	}
-	return count, err
 }
 
 // handle runs a consumer of Goddard's client until it has answered count messages of a topic with result.
@@ -181,12 +183,12 @@ func (s *server) handle(group, topic string, count int, result error, options ..
 	return count, nil
 }
 
-func consume(broadcast bool) step {
+func consume(count int, broadcast bool) step {
 	return func(s *server) (int, error) {
 		if broadcast {
-			return s.handle(s.fresh(), "small", 4*lineCount, nil, client.Broadcast(), client.OffsetDir(s.dir))
+			return s.handle(s.fresh(), "small", count, nil, client.Broadcast(), client.OffsetDir(s.dir))
 		}
-		return s.handle(s.fresh(), "small", 4*lineCount, nil)
+		return s.handle(s.fresh(), "small", count, nil)
 	}
 }
 

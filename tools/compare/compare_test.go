@@ -53,6 +53,9 @@ func TestChosenCellsBringTheirReferences(t *testing.T) {
 	if got := fmt.Sprint(names); got != "[produce-file import pull segments]" || err != nil {
 		t.Errorf("cells %s, error %v", got, err)
 	}
+	if chosen, err := choose(setups, "*@far"); len(chosen) != 1 || chosen[0].delay == 0 || err != nil {
+		t.Errorf("a pattern selects %d setups, error %v", len(chosen), err)
+	}
 	if _, err := choose(setups, "send,sned"); err == nil {
 		t.Error("an unknown cell is accepted")
 	}

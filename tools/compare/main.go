@@ -8,7 +8,7 @@
 // system's Go client, and one consumer receives. All systems stay started, warm up, and then take turns at each load:
 // at fixed rates, of which those count that a system sustains, and as fast as the producers can send.
 //
-// "compare breadth" measures many features of one Goddard server instead, see breadth.go. "compare java" measures
+// "compare breadth" measures many features of Goddard instead, see breadth.go. "compare java" measures
 // Goddard next to RocketMQ's Java server, see java.go.
 package main
 

@@ -8,10 +8,12 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 )
@@ -20,7 +22,10 @@ const brokerPort, grpcPort = 10911, 8081
 
 var serverPorts = []int{nameServerPort, healthPort, brokerPort, grpcPort, kafkaPort}
 
-// server is what scripts put load on: a single Goddard server on the first host of its cluster, or a side of a contest.
+// clusterPorts has the further ports of a server in a cluster: those of two more brokers, and of replication.
+var clusterPorts = []int{10921, 10931, 10912, 10922, 10932}
+
+// server is what scripts put load on: the Goddard server on the first host of its cluster, or a side of a contest.
 type server struct {
 	*cluster
 	ctx     context.Context // ends with the measurement
@@ -49,19 +54,70 @@ func (s *server) fresh() string { return fmt.Sprint("round", s.rounds) }
 // startServer starts a single server with further flags, and waits until it is ready.
 func (s *server) startServer(flags []string) error {
 	host := s.hosts[0]
-	s.nameServer = s.addr(nameServerPort)
-	s.grpc = s.addr(grpcPort)
-	s.started = time.Now()
 	args := []string{"server", "--listen", host, "--data", filepath.Join(s.dir, "data")}
 	if err := s.launch(host, s.program, append(args, flags...)...); err != nil {
 		return err
 	}
-	return retry(s.ctx, func(context.Context) error { return ready(s.addr(healthPort)) })
+	return s.awaitReady(1)
 }
 
-// setUp starts the server of some cells, and prepares it.
-func (s *server) setUp(u setup) error {
-	if err := s.startServer(append([]string{"--kafka-listen", s.addr(kafkaPort)}, u.flags...)); err != nil {
+// awaitReady waits until a number of servers are ready, and points the scripts to the first one.
+func (s *server) awaitReady(count int) error {
+	s.nameServer = s.addr(nameServerPort)
+	s.grpc = s.addr(grpcPort)
+	s.started = time.Now()
+	for _, addr := range s.addresses(healthPort)[:count] {
+		if err := retry(s.ctx, func(context.Context) error { return ready(addr) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// startCluster starts a server on each host, and waits until all are ready.
+func (s *server) startCluster(flags []string, delay time.Duration) error {
+	for i, host := range s.hosts {
+		listen, data := host, s.path(host, "data")
+		if i == 0 {
+			data = filepath.Join(s.dir, "data")
+		}
+		if delay > 0 {
+			listen = host + "0" // The relays take the address that the server advertises.
+			if err := s.startRelays(host, listen, delay); err != nil {
+				return err
+			}
+		}
+		args := []string{"server", "--listen", listen, "--advertise", host, "--data", data, "--join", strings.Join(s.hosts, ","),
+			"--replicas", "3", "--set", fmt.Sprint("mappedFileSizeCommitLog=", logFileBytes)}
+		if err := s.launch(host, s.program, append(args, flags...)...); err != nil {
+			return err
+		}
+	}
+	return s.awaitReady(servers)
+}
+
+// startRelays passes the ports of a server on from one host to another.
+func (s *server) startRelays(from, to string, delay time.Duration) error {
+	for _, port := range slices.Concat(serverPorts, clusterPorts) {
+		l, err := net.Listen("tcp", fmt.Sprint(from, ":", port))
+		if err != nil {
+			return err
+		}
+		s.atStop(func() { _ = l.Close() })
+		go relay(l, fmt.Sprint(to, ":", port), delay)
+	}
+	return nil
+}
+
+// setUp starts the servers of some cells, and prepares them.
+func (s *server) setUp(u setup) (err error) {
+	flags := append([]string{"--kafka-listen", fmt.Sprint(":", kafkaPort)}, u.flags...)
+	if u.cluster {
+		err = s.startCluster(flags, u.delay)
+	} else {
+		err = s.startServer(flags)
+	}
+	if err != nil {
 		return err
 	}
 	out, err := s.run(`"$G" console password --data data`)
