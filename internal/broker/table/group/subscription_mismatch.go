@@ -53,7 +53,8 @@ func (m *Members) SubscriptionMismatch(group string) SubscriptionMismatch {
 }
 
 // sharedIDs returns client ids with more than one active connection: an older connection has sent a heartbeat after a newer
-// one joined.
+// one joined. That says nothing about a relayed client. A load balancer may spread its calls over several servers, each of
+// which reports it, and may give it another address at each.
 func sharedIDs(byID map[string][]*member) map[string][]string {
 	var shared map[string][]string
 	for id, same := range byID {
@@ -62,7 +63,7 @@ func sharedIDs(byID map[string][]*member) map[string][]string {
 		}
 		slices.SortFunc(same, func(a, b *member) int { return cmp.Compare(a.Conn.ID(), b.Conn.ID()) })
 		newest := same[len(same)-1]
-		if newest.Relayed && newest.Language == "HTTP" { // one program may send its requests to several servers
+		if newest.Relayed {
 			continue
 		}
 		var addrs []string
