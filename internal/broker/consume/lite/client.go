@@ -57,6 +57,7 @@ func (s *Service) subscribeLocked(c *client, name string) {
 	s.subscribers[name], c.names[name] = append(s.subscribers[name], c), struct{}{}
 	s.subscriptions++
 	s.noteLocked(c, name, false)
+	s.subscriptionChangedLocked(c, name)
 	if name != c.parent {
 		return
 	}
@@ -80,6 +81,7 @@ func (s *Service) unsubscribeLocked(c *client, name string) {
 	}
 	s.subscriptions--
 	s.noteLocked(c, name, true)
+	s.subscriptionChangedLocked(c, name)
 	if name != c.parent {
 		return
 	}

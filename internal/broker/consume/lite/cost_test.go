@@ -95,9 +95,10 @@ func (c *counted) lag() Lag { return c.s.Lag("G", "P", time.Now().Add(time.Hour)
 func TestLagEqualsAScan(t *testing.T) {
 	t.Parallel()
 	c, random := newCounted(100), rand.New(rand.NewPCG(1, 2))
+	reader := &client{Group: "G", parent: "P", names: map[string]struct{}{}, inbox: new(inbox)}
 	for step := range 3000 {
 		queue := queueOf(random.IntN(200))
-		switch q := c.look(queue); random.IntN(7) {
+		switch q := c.look(queue); random.IntN(9) {
 		case 0, 1:
 			c.send(queue, int64(2000+step))
 		case 2:
@@ -110,6 +111,10 @@ func TestLagEqualsAScan(t *testing.T) {
 			c.s.Progressed(queue, "G")
 		case 5:
 			_ = c.remove(queue)
+		case 6:
+			c.s.change(func() { c.s.subscribeLocked(reader, queue) })
+		case 7:
+			c.s.change(func() { c.s.unsubscribeLocked(reader, queue) })
 		default:
 			var want Lag
 			behind := 0
@@ -124,6 +129,31 @@ func TestLagEqualsAScan(t *testing.T) {
 			if n, got := len(c.s.Behind("G", "P")), c.lag(); got != want || n != behind || len(c.s.Queues("P")) != len(c.queues) {
 				t.Fatalf("step %d: %+v in %d queues, want %+v in %d", step, got, n, want, behind)
 			}
+		}
+	}
+}
+
+func TestOnlySubscribedLiteTopicsHaveAnAge(t *testing.T) {
+	t.Parallel()
+	c := newCounted(200)
+	reader := &client{Group: "G", parent: "P", names: map[string]struct{}{}, inbox: new(inbox)}
+	stranger := &client{Group: "other", parent: "P", names: map[string]struct{}{}, inbox: new(inbox)}
+	for _, step := range []struct {
+		situation string
+		change    func()
+		oldest    int64
+	}{
+		{"only another group subscribes", func() { c.s.subscribeLocked(stranger, queueOf(3)) }, 0},
+		{"a subscription begins", func() { c.s.subscribeLocked(reader, queueOf(150)) }, 1150},
+		{"an older lite topic joins it", func() { c.s.subscribeLocked(reader, queueOf(7)) }, 1007},
+		{"a wildcard begins", func() { c.s.subscribeLocked(reader, "P") }, 1000},
+		{"the wildcard ends", func() { c.s.unsubscribeLocked(reader, "P") }, 1007},
+		{"a subscription ends", func() { c.s.unsubscribeLocked(reader, queueOf(7)) }, 1150},
+		{"the client leaves", func() { c.s.removeLocked(reader) }, 0},
+	} {
+		c.s.change(step.change)
+		if got := c.lag(); got.OldestUnread != step.oldest || got.OldestReady != step.oldest || got.Unread() != 200 {
+			t.Errorf("%s: %+v, want 200 messages and the time %d", step.situation, got, step.oldest)
 		}
 	}
 }

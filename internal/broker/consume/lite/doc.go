@@ -20,5 +20,5 @@
 // lite topics run such a loop. The code in catalog.go tracks which lite topics have changed, so that lag and expiry can
 // be updated without visiting them all.
 //
-// Lock order: catalog.reading or Service.recording, then the locks of other packages, then either catalog.mu or Service.mu.
+// Lock order: catalog.reading or Service.recording, then the locks of other packages, then Service.mu, then catalog.mu.
 package lite

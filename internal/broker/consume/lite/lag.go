@@ -23,7 +23,8 @@ func (p Progress) Unread() int64 { return p.End - p.Delivered + p.InFlight }
 // Lag is the progress of a group in all lite topics of a parent topic.
 type Lag struct {
 	Progress
-	// Store times in ms of the oldest messages that are not finished, and not delivered; 0: there is none.
+	// Store times in ms of the oldest messages that are not finished, and not delivered; 0: there is none. They leave out
+	// the lite topics to which no client of the group subscribes, because nobody waits for their messages.
 	OldestUnread, OldestReady int64
 	TimesMissing              bool // some store times were not read yet
 }
@@ -130,7 +131,7 @@ func (s *Service) refreshLocked(c *catalog, f *family, group string, timesUntil 
 
 func (s *Service) lagIn(group, queue string, timed bool) Lag {
 	l := Lag{Progress: s.d.Progress(group, queue), TimesMissing: !timed}
-	if timed && l.Next < l.End {
+	if timed && l.Next < l.End && s.isSubscribed(group, queue) {
 		l.OldestUnread = s.d.Store.TimeOf(queue, 0, l.Next)
 		if l.Delivered == l.Next {
 			l.OldestReady = l.OldestUnread

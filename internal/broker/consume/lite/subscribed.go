@@ -34,9 +34,31 @@ func (s *Service) SubscribedUnread(group, parent string) (unread int64) {
 		}
 	})
 	for _, queue := range sample {
-		if _, name, ok := protocol.SplitLiteQueue(queue); ok && s.Subscribers(parent, name, group) > 0 {
+		if s.isSubscribed(group, queue) {
 			unread += s.d.Progress(group, queue).Unread()
 		}
 	}
 	return unread * int64(stride)
+}
+
+// isSubscribed reports whether a client of a group subscribes to the lite topic in a queue.
+func (s *Service) isSubscribed(group, queue string) bool {
+	parent, name, ok := protocol.SplitLiteQueue(queue)
+	return ok && s.Subscribers(parent, name, group) > 0
+}
+
+// subscriptionChangedLocked makes the next Lag of a client's group read the store times for a queue again. The name of
+// the parent topic stands for all its queues.
+func (s *Service) subscriptionChangedLocked(c *client, name string) {
+	if name != c.parent {
+		s.Progressed(name, c.Group)
+		return
+	}
+	s.catalog.mu.Lock()
+	defer s.catalog.mu.Unlock()
+	if f := s.catalog.parents[name]; f != nil && f.groups[c.Group] != nil {
+		for i := range f.blocks {
+			f.groups[c.Group].markStale(int32(i * blockSlots)) // One stale slot outdates the times of its block.
+		}
+	}
 }
