@@ -347,6 +347,7 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 		Readers:     b.readers,
 		Pops:        b.view.Pops,
 		Unordered:   b.pop.Unordered,
+		TookFIFO:    b.pop.TookFIFO,
 		RateLimited: b.rates.Limits,
 		OtherGroups: b.view.OtherGroups,
 		CheckFilter: b.newReadFilters().Check,

@@ -46,5 +46,6 @@ func checkGroupsAt(
 		}
 	}
 	compareRosters(checks)
+	judgeSuspected(checks)
 	return checks, err
 }

@@ -49,7 +49,7 @@ broker found:
   hidden_messages        unread messages are in queues that the topic no longer offers for reading, for example after
                          a client has created the topic again with fewer queues; also for groups without members.
                          A write-only topic hides its messages, too
-  not_orderly            POP or gRPC consumers receive the messages of a FIFO topic out of order
+  not_orderly            POP or gRPC consumers receive a FIFO topic, or messages with a message group, out of order
   blocked_lane           a consumer lane keeps messages that its base cannot take, or cannot take a change
   holds_log              unread messages hold half of the space that they can use, so sends may soon be refused;
                          also for groups without members

@@ -34,6 +34,20 @@ type GroupCheck struct {
 	Stopped []string `json:"stopped,omitempty"`
 	// Rosters has the members that the broker knows. Only their comparison with other brokers shows FaultMemberMissesBroker.
 	Rosters []GroupRoster `json:"rosters,omitempty"`
+	// Suspected has what looks like FaultUnconsumedQueue or UnattendedInFlight of POP consumers. Each holds unless the
+	// Work of some broker explains it.
+	Suspected []GroupFault `json:"suspected,omitempty"`
+	Work      []GroupWork  `json:"work,omitempty"`
+}
+
+// GroupWork is what POP consumers have recently done with the messages of a topic at one broker.
+type GroupWork struct {
+	Group string `json:"group"`
+	Topic string `json:"topic"`
+	// Finishes is true if they have finished a message. That rules out UnattendedInFlight.
+	Finishes bool `json:"finishes,omitempty"`
+	// Busy is true if they have kept a message from one check to the next. That explains why they take no others.
+	Busy bool `json:"busy,omitempty"`
 }
 
 // GroupRoster lists those members of a group at one master that must connect to each broker of their topics themselves.

@@ -18,6 +18,8 @@ type observed struct {
 	// expression is the text of filter.
 	expression string
 	ordered    bool
+	// tookFIFO is when a pop without order last took a FIFO message, in ms.
+	tookFIFO int64
 }
 
 // observe records a pop. Service.mu is held.

@@ -37,6 +37,7 @@ type taking struct {
 	noMemory   bool // a message did not fit into request.memory
 	allowed    int  // messages in the response: request.limit, or fewer
 	byKey      bool // see request.ordersByKey
+	tookFIFO   bool // the last read without order has found a FIFO message
 	*buffers
 
 	grant permit.Grant
@@ -302,6 +303,7 @@ func (t *taking) read(q *queue, from source) (cursor int64, err error) {
 		return cursor, err
 	}
 	t.offsets = t.offsets[:0]
+	t.tookFIFO = false
 	messages := len(t.result.Messages)
 	size := len(t.body)
 	for rest := t.records; len(rest) > 0 && err == nil; {
@@ -312,6 +314,9 @@ func (t *taking) read(q *queue, from source) (cursor int64, err error) {
 	if err != nil || t.currentLocked(q.key) != q { // a reset, or the topic was deleted
 		t.result.Messages, t.body, t.unfinished = t.result.Messages[:messages], t.body[:size], true
 		return cursor, err
+	}
+	if t.tookFIFO {
+		q.seen.tookFIFO = t.popTime
 	}
 	t.table.take(q, &t.demand, t.offsets, next)
 	t.publishLocked(q)
@@ -439,6 +444,7 @@ func (t *taking) add(from source, records []byte, start int64) (rest []byte, err
 	if h.Offset < start {
 		return nil, unreadable(from.key, start, fmt.Errorf("the message at physical offset %d does not name its offset in the queue", r.PhysicalOffset))
 	}
+	t.tookFIFO = t.tookFIFO || (!t.demand.ordered && isFIFO(&r))
 	// The clients that need stored topics take every retry topic for one with the mark RetriedV1.
 	unchanged := from.mark == protocol.NotRetried || (from.mark == protocol.RetriedV1 && t.storedTopics)
 	changed := !unchanged && asOriginal(&r, t.topic, h)

@@ -74,8 +74,9 @@ type Checker struct {
 	checkedAt time.Time
 	faults    map[key]*protocol.GroupFault
 	counts    map[string]int // by kind
-	// unfinished is pass.unfinished of the last check.
-	unfinished []protocol.GroupFault
+	// work and suspected are those of the last pass.
+	work      []protocol.GroupWork
+	suspected []protocol.GroupFault
 
 	checking vsync.Mutex           // held during a check; locked before mu. Guards the fields below
 	waits    []protocol.ParentWait // is pass.parentWaits of the last check
@@ -94,7 +95,7 @@ type groupState struct {
 	mismatched bool                       // the last check found different subscriptions
 	topics     map[string]*topicState     // with waiting messages
 	trends     map[string]*lagtrend.Trend // by topic
-	totals     map[string]total           // by popped topic with waiting messages
+	work       map[string]*work           // by popped topic
 	members    map[memberKey]memberState  // of a broadcasting group, with waiting messages
 	neglects   map[string]*neglect        // by topic with queues that no member may have chosen
 	roster     *roster                    // nil unless the members connect to each broker themselves
@@ -176,7 +177,8 @@ func (c *Checker) publish(p *pass) {
 		}
 	}
 	c.checkedAt, c.faults, c.counts = p.now, p.found, counts
-	c.unfinished = p.unfinished
+	c.work = p.work
+	c.suspected = p.suspected
 	c.mu.Unlock()
 	c.log(appeared, resolved)
 }
@@ -213,6 +215,9 @@ func (c *Checker) Count(kind string) int {
 // MaxShown is the maximum number of faults that Faults returns.
 const MaxShown = 1000
 
+// maxWorkShown limits protocol.GroupCheck.Work, so that the response fits into a frame also with the longest names.
+const maxWorkShown = 20_000
+
 // Faults returns what the last check found in one group or, if group is "", in all groups.
 func (c *Checker) Faults(group string) protocol.GroupCheck {
 	result := protocol.GroupCheck{Groups: []string{}, Faults: []protocol.GroupFault{}}
@@ -241,9 +246,14 @@ func (c *Checker) Faults(group string) protocol.GroupCheck {
 			result.ParentWaits = append(result.ParentWaits, w)
 		}
 	}
-	for _, f := range c.unfinished {
-		if (group == "" || f.Group == group) && len(result.Unattended) < MaxShown {
-			result.Unattended = append(result.Unattended, f)
+	for _, w := range c.work {
+		if (group == "" || w.Group == group) && len(result.Work) < maxWorkShown {
+			result.Work = append(result.Work, w)
+		}
+	}
+	for _, f := range c.suspected {
+		if (group == "" || f.Group == group) && len(result.Suspected) < MaxShown {
+			result.Suspected = append(result.Suspected, withChildren(f, c.waits))
 		}
 	}
 	return result

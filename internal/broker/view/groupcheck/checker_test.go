@@ -246,15 +246,22 @@ func TestGroupThatPops(t *testing.T) {
 	g, undelivered := aGroup(), false
 	g.Popped, g.RateLimited, g.Undelivered = []string{"T"}, true, func(_, _ string, _ int32) bool { return undelivered }
 	f := newFixture(g)
-	if got := f.check(0) + f.check(time.Hour); got != "" {
-		t.Errorf("all messages are in flight: %s", got)
+	suspected := func(after time.Duration) []protocol.GroupFault {
+		if got := f.check(after); got != "" {
+			t.Errorf("one broker has found the fault %s", got)
+		}
+		return f.Faults("G").Suspected
+	}
+	if got := append(suspected(0), suspected(time.Hour)...); len(got) > 0 {
+		t.Errorf("all messages are in flight: %+v", got)
 	}
 	undelivered, g.Topics[0].Queues[1].PulledAt = true, f.now.UnixNano()
-	if got := f.check(time.Second); got != "" {
-		t.Errorf("the group takes messages of another queue: %s", got)
+	if got := suspected(time.Second); len(got) > 0 {
+		t.Errorf("the group takes messages of another queue: %+v", got)
 	}
-	if got := f.check(time.Hour); got != "unconsumed_queue T queue 0" || !strings.Contains(f.Faults("G").Faults[0].Text, "quota") {
-		t.Errorf("the group takes no messages: %+v", f.Faults("G"))
+	got := suspected(time.Hour)
+	if len(got) != 1 || got[0].Kind != protocol.FaultUnconsumedQueue || queueList(got[0].Queues) != "queue 0" || !strings.Contains(got[0].Text, "quota") {
+		t.Errorf("the group takes no messages: %+v", got)
 	}
 }
 

@@ -13,7 +13,8 @@
 //   - An ordered POP consumer does not get past one message, so the later messages cannot be delivered.
 //   - A committed offset is beyond the end of its queue.
 //   - Unread messages are in queues that the topic no longer offers for reading.
-//   - POP or gRPC consumers receive the messages of a FIFO topic out of order.
+//   - POP or gRPC consumers receive FIFO messages out of order.
+//   - POP or gRPC consumers take or finish no messages. This takes the reports of all brokers, see pop_work.go.
 //   - Clients try to join a group that this broker does not have.
 //   - All members of a group are paused.
 //   - The unread messages of a group fill the disk (see package hold).

@@ -20,8 +20,9 @@ type pass struct {
 	limits Limits
 	now    time.Time
 	found  map[key]*protocol.GroupFault
-	// unfinished has the results of checkInFlight.
-	unfinished  []protocol.GroupFault
+	// work and suspected become the fields of protocol.GroupCheck.
+	work        []protocol.GroupWork
+	suspected   []protocol.GroupFault
 	parentWaits []protocol.ParentWait
 }
 
@@ -70,7 +71,8 @@ func (p *pass) checkGroup(g *Group) {
 	for _, topic := range g.OutOfOrder {
 		p.add(protocol.GroupFault{
 			Kind: protocol.FaultNotOrderly, Group: g.Name, Topic: topic,
-			Text: fmt.Sprintf("topic %s is a FIFO topic, but the group receives its messages out of order: run 'goddard group update %s --orderly'; "+
+			Text: fmt.Sprintf("topic %s has FIFO messages, but the group receives them out of order: "+
+				"run 'goddard group update %s --orderly --order-by key', and restart its push consumers; "+
 				"remoting clients must ask for order themselves", topic, g.Name),
 		}, "")
 	}
@@ -81,7 +83,7 @@ func (p *pass) checkGroup(g *Group) {
 	}
 	p.checkAssigned(g, s)
 	p.noteAttendance(g, s)
-	p.checkInFlight(g, s)
+	p.checkWork(g, s)
 	p.checkMembers(g, s)
 	p.checkTrends(g, s, len(p.found) > faultsBefore)
 	maps.DeleteFunc(s.topics, func(_ string, t *topicState) bool { return t.round != p.round })
@@ -192,17 +194,19 @@ func (p *pass) checkTopic(g *Group, s *groupState, t *Topic) {
 	}
 	for _, f := range faults {
 		r := f.report(g.Name, t.Name, p.now)
-		if slices.Contains(g.Popped, t.Name) {
-			if !p.popsStopped(t) {
-				continue
-			}
-			r.Text = fmt.Sprintf("the oldest messages in %s of topic %s have not been acknowledged for %s, and the group takes no new ones: "+
-				"its members do not receive, or their handlers do not return", queueList(f.queues), t.Name, age(p.now, f.since))
+		popped := slices.Contains(g.Popped, t.Name)
+		if popped {
+			r.Text = fmt.Sprintf("the oldest messages in %s of topic %s have waited for %s, and the group takes none: "+
+				"its members do not receive from this broker", queueList(f.queues), t.Name, age(p.now, f.since))
 		}
 		if g.RateLimited {
 			r.Text += "; a quota limits the rate of the group, see 'goddard quota list'"
 		}
-		p.add(r, f.client)
+		if !popped {
+			p.add(r, f.client)
+		} else if p.popsStopped(t) {
+			p.suspected = append(p.suspected, r)
+		}
 	}
 }
 

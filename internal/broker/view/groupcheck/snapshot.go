@@ -24,6 +24,8 @@ type Group struct {
 	// Topics are the topics that the group subscribes to and may read on this broker. Empty without CheckProgress.
 	Topics []Topic
 	Popped []string // those of Topics that the group pops
+	// Retries has the retry topics of Popped, each under the name of its original topic.
+	Retries []Topic
 	// Assigned has the topics in which the members may have chosen their queues themselves. It is empty without PullMode.
 	Assigned   []Topic
 	Attendance Attendance
@@ -35,7 +37,7 @@ type Group struct {
 
 	Mismatches []Mismatch
 	SharedIDs  []SharedID
-	OutOfOrder []string // FIFO topics that the group pops without order
+	OutOfOrder []string // topics whose FIFO messages the group pops without order
 	// RefusedFilters has the filters with which the broker delivers nothing.
 	RefusedFilters []RefusedFilter
 	// Undelivered reports whether a popped queue has messages that no member has received.

@@ -26,7 +26,9 @@ type Tables struct {
 	Readers *readers.List
 	Pops    func(group, topic string) bool // reports whether a group pops a topic; nil: none does
 	// Unordered reports whether a group pops a topic without asking for order; nil: none does.
-	Unordered   func(group, topic string) bool
+	Unordered func(group, topic string) bool
+	// TookFIFO is pop.Service.TookFIFO. It is needed with Unordered.
+	TookFIFO    func(group, topic string) bool
 	RateLimited func(group string) bool // see Group.RateLimited; nil: no group is
 	// OtherGroups is Group.OtherGroups. It may be nil.
 	OtherGroups func(group, topic string, queue int32, from, end int64) int64
@@ -70,6 +72,7 @@ func (r *reader) read(c *group.Consumers) {
 	g := &r.group
 	consumes := g.Consumes[:0]
 	assigned := g.Assigned[:0]
+	retries := g.Retries[:0]
 	last := g.Attendance
 	*g = Group{
 		Name: c.Group, Members: g.Members[:0], Topics: g.Topics[:0], PullMode: c.Type == protocol.ConsumeActively,
@@ -77,6 +80,7 @@ func (r *reader) read(c *group.Consumers) {
 		NoOwners: c.Type == protocol.ConsumePop || c.Model == protocol.Broadcasting, Broadcasts: c.Model == protocol.Broadcasting,
 	}
 	g.Assigned = assigned
+	g.Retries = retries
 	g.Attendance = Attendance{Connected: last.Connected[:0], Away: last.Away[:0], Topics: last.Topics[:0]}
 	r.readAttendance(c)
 	g.OtherGroups = r.OtherGroups
@@ -104,7 +108,7 @@ func (r *reader) read(c *group.Consumers) {
 		if err := r.CheckFilter(subscription); err != nil {
 			g.RefusedFilters = append(g.RefusedFilters, RefusedFilter{Topic: name, Reason: err})
 		}
-		if t.MessageType == topic.FIFO && r.Unordered != nil && r.Unordered(c.Group, name) {
+		if r.Unordered != nil && r.Unordered(c.Group, name) && (t.MessageType == topic.FIFO || r.TookFIFO(c.Group, name)) {
 			g.OutOfOrder = append(g.OutOfOrder, name)
 		}
 	}
@@ -124,6 +128,7 @@ func (r *reader) read(c *group.Consumers) {
 		}
 		if r.Pops != nil && r.Pops(c.Group, name) {
 			g.Popped = append(g.Popped, name)
+			r.readPopRetries(name)
 		}
 		g.Topics = append(g.Topics, Topic{Name: name, Queues: r.readQueues(c.Group, t)})
 		if t.Growth != nil {
@@ -135,6 +140,16 @@ func (r *reader) read(c *group.Consumers) {
 	}
 	if g.PullMode && !g.Coordinated {
 		r.readAssigned(c, settings)
+	}
+}
+
+// readPopRetries adds the retry topics of a popped topic to r.group.Retries.
+func (r *reader) readPopRetries(origin string) {
+	g := &r.group
+	for _, mark := range [...]protocol.RetryMark{protocol.RetriedV1, protocol.RetriedV2} {
+		if t := r.Topics.Get(mark.Topic(g.Name, origin)); t != nil {
+			g.Retries = append(g.Retries, Topic{Name: origin, Queues: r.readQueues(g.Name, t)})
+		}
 	}
 }
 
