@@ -30,8 +30,10 @@ var Broker = []config.KV{
 	{Key: "brokerFastFailureEnable", Value: "false"},
 	{Key: "osPageCacheBusyTimeOutMills", Value: "60000"},
 
-	// Traces are off by default.
+	// Traces and lite topics are off by default.
 	{Key: "traceTopicEnable", Value: "true"},
+	{Key: "enableLmq", Value: "true"},
+	{Key: "enableMultiDispatch", Value: "true"},
 }
 
 // Process lists the settings for the other parts of a server.

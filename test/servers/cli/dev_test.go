@@ -47,7 +47,7 @@ func TestDevSettingsAreDefaults(t *testing.T) {
 	environ := []string{"TMPDIR=" + tmp, "GODDARD_QUICK_RETRIES=false"}
 	_, out, errOut := runProgram(t, environ, "server", "--dev", "-p", "-c", file, "--set=flushDiskType=SYNC_FLUSH")
 	for want := range strings.FieldsSeq("transactionTimeOut=7000 quickRetries=false flushDiskType=SYNC_FLUSH " +
-		"enablePropertyFilter=true traceTopicEnable=true transactionCheckInterval=100") {
+		"enablePropertyFilter=true traceTopicEnable=true transactionCheckInterval=100 enableLmq=true enableMultiDispatch=true") {
 		if !strings.Contains(out, "\n"+want+"\n") {
 			t.Errorf("the settings lack %s", want)
 		}
