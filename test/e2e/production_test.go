@@ -155,6 +155,10 @@ func TestProductionPage(t *testing.T) {
 	anonymous := plain + "GODDARD_TLS_CA_FILE=ca.pem "
 	shop := "GODDARD_ACCESS_KEY=shop GODDARD_SECRET_KEY=" + secret
 	want(true, "", "export "+anonymous+shop+"; goddard produce orders paid")
+	for _, addr := range p.addrs { // Each certificate has the name that the servers share.
+		want(true, "", "export "+anonymous+shop+"; GODDARD_TLS_SERVER_NAME=mq.example.com goddard produce orders paid -n "+addr)
+	}
+	want(false, "other.example.com", "export "+anonymous+shop+"; GODDARD_TLS_SERVER_NAME=other.example.com goddard produce orders paid")
 	want(false, "no permission", "export "+anonymous+shop+"; goddard backup status")
 	want(false, "not signed", "export "+anonymous+"; goddard produce orders paid")
 	want(false, "TLS", "export "+plain+shop+"; goddard produce orders paid")
