@@ -67,6 +67,8 @@ func TestExamples(t *testing.T) {
 			t.Run("keys", func(t *testing.T) { e.run(t, true) })
 			if e.language == "Python" || e.language == "Node" { // the other clients use TLS by default, or are not gRPC clients
 				t.Run("tls", e.runWithTLS)
+				t.Run("worker", workers[e.language].run)
+				t.Run("test of the worker", workers[e.language].runTest)
 			}
 		})
 	}
