@@ -39,7 +39,7 @@ func (n *node) decorate(gate router.Gate, r router.Route) router.Route {
 // one broker. Examples are the requests for quotas, the audit log and backups.
 func (n *node) brokerRoutes() []router.Route {
 	return slices.Concat(
-		quotaroute.Routes(n.quotas, n.cfg.Access != nil),
+		quotaroute.Routes(n.quotas, n.users, n.gate()),
 		n.auditRoutes(),
 		[]router.Route{n.backupRoute()},
 		n.mirror.Routes(),

@@ -42,6 +42,8 @@ type Command struct {
 	Entries  []Entry       `json:"entries,omitempty"`
 	// KeepConfined refuses a change that would end the user's confinement.
 	KeepConfined bool `json:"keepConfined,omitempty"`
+	// Within refuses the change unless the user is confined to this namespace before and after it.
+	Within string `json:"within,omitempty"`
 }
 
 // Outcome is the response to CHANGE_USER.
@@ -56,6 +58,7 @@ type Listing struct {
 	Users   []User `json:"users"`
 	Shared  bool   `json:"shared"`
 	LogOnly bool   `json:"logOnly,omitempty"`
+	Caller  string `json:"caller,omitempty"` // the user who has asked
 }
 
 // DefaultGrace is the time for which tools keep a replaced key valid.
@@ -66,6 +69,10 @@ const maxGrace = 366 * 24 * time.Hour
 
 // Do makes the change of a command. by has the author.
 func (d *Directory) Do(ctx context.Context, by Change, c *Command) (out Outcome, err error) {
+	by.within = c.Within
+	if by.Delegate != nil {
+		by.within, _ = by.Delegate.Confinement()
+	}
 	if by.Name, by.What = c.Name, c.describe(); c.Op == OpDelete {
 		err = d.Delete(ctx, by)
 		return Outcome{User: User{Name: c.Name}, Shared: d.Shared()}, err

@@ -32,7 +32,10 @@ func endedConfinement(before, after *User) string {
 }
 
 // HasRole reports whether the user has a role, for the cluster or within a namespace. The console requires a role.
-func (u *User) HasRole() bool { return u.Role != NoRole || u.isConfined() }
+func (u *User) HasRole() bool {
+	_, inNamespace := u.Confinement()
+	return u.Role != NoRole || inNamespace != NoRole
+}
 
 func (u *User) isConfined() bool {
 	name, _ := u.Confinement()
@@ -40,8 +43,11 @@ func (u *User) isConfined() bool {
 }
 
 // ConfinedEntries returns the entries that give a user a role within one namespace, and no right outside of it. An
-// admin of a namespace may also delete its topics and groups.
+// admin of a namespace may also delete its topics and groups, and manages its users. With NoRole, the entries give no right.
 func ConfinedEntries(name string, role Role) []Entry {
+	if role == NoRole {
+		return append([]Entry{{Resource: Resource{Kind: Namespace, Name: name}, Actions: withoutRole}}, toolsDenials...)
+	}
 	topics := Sub | Get | List
 	groups := Get | List
 	if role.Includes(Operator) {
@@ -62,16 +68,22 @@ func ConfinedEntries(name string, role Role) []Entry {
 	for _, marker := range []string{protocol.RetryPrefix, protocol.DeadLetterPrefix, protocol.LMQPrefix} {
 		entries = append(entries, Entry{Resource: Resource{Kind: Topic, Name: marker + prefix, Prefix: true}, Actions: topics})
 	}
-	// Tools read without a group of their own as TOOLS_CONSUMER. All namespaces share that group, so its retries and
-	// dead letters must stay out of reach. Check.escapes limits the right to the group further.
-	return append(entries,
-		Entry{Resource: toolsGroup, Actions: Sub},
-		Entry{Resource: Resource{Kind: Topic, Name: protocol.RetryTopic(protocol.GroupTools)}, Actions: All, Deny: true},
-		Entry{Resource: Resource{Kind: Topic, Name: protocol.DeadLetterTopic(protocol.GroupTools)}, Actions: All, Deny: true},
-	)
+	entries = append(entries, Entry{Resource: toolsGroup, Actions: Sub})
+	return append(entries, toolsDenials...)
 }
 
-var toolsGroup = Resource{Kind: Group, Name: protocol.GroupTools}
+// withoutRole is the actions in the mark of a user who has only single rights in its namespace.
+const withoutRole = List
+
+// Tools read without a group of their own as TOOLS_CONSUMER. All namespaces share that group, so its retries and
+// dead letters must stay out of reach. Check.escapes limits the right to the group further.
+var (
+	toolsGroup   = Resource{Kind: Group, Name: protocol.GroupTools}
+	toolsDenials = []Entry{
+		{Resource: Resource{Kind: Topic, Name: protocol.RetryTopic(protocol.GroupTools)}, Actions: All, Deny: true},
+		{Resource: Resource{Kind: Topic, Name: protocol.DeadLetterTopic(protocol.GroupTools)}, Actions: All, Deny: true},
+	}
+)
 
 // toolRequests are the names of the requests with which a tool reads as TOOLS_CONSUMER. Each of them concerns one
 // topic, and needs the right to it. The empty name is that of a check that only reviews the right of such a request.
@@ -107,6 +119,8 @@ func (u *User) Confinement() (name string, role Role) {
 		return "", NoRole
 	}
 	switch {
+	case mark.Actions == withoutRole:
+		return name, NoRole
 	case mark.Actions&Delete != 0:
 		return name, Admin
 	case mark.Actions&Update != 0:

@@ -32,7 +32,11 @@ type Change struct {
 	// Audited is set if the author reports the change itself. OnChange is not called then.
 	Audited bool
 
-	keepConfined bool // see Command.KeepConfined
+	// Delegate is the result of Guard.Delegate for the author.
+	Delegate *User
+
+	keepConfined bool   // see Command.KeepConfined
+	within       string // see Command.Within
 }
 
 // DirectoryConfig is the configuration of a Directory.
@@ -241,7 +245,13 @@ func (d *Directory) attempt(ctx context.Context, c Change, change func(u *User, 
 			before, after = User{Name: name, Disabled: true}, User{Name: name, Disabled: true}
 		}
 	}
+	if err := d.checkSubject(c, &before, exists); err != nil {
+		return false, err
+	}
 	ops, err := change(&after, exists)
+	if err == nil {
+		err = c.checkResult(&after)
+	}
 	if err == errUnchanged || err == nil && exists && len(ops) == 0 && reflect.DeepEqual(before, after) {
 		return false, nil
 	}

@@ -43,6 +43,17 @@ type Subject struct {
 
 func (s Subject) String() string { return string(s.Kind) + " " + s.Name }
 
+// In reports whether the subject belongs to a namespace. members has the names of the users who are confined to it.
+func (s Subject) In(name string, members []string) bool {
+	switch s.Kind {
+	case User:
+		return slices.Contains(members, s.Name)
+	case Namespace:
+		return s.Name == name
+	}
+	return namespace.OfName(s.Name) == name
+}
+
 // Quota holds the limits of a subject at one server. 0 means no limit.
 type Quota struct {
 	Subject

@@ -23,6 +23,8 @@ type Rights struct {
 	// Or lists alternative actions. The right to any of them is accepted instead of the right to the route's
 	// action.
 	Or auth.Actions
+	// Delegated opens a request with the action Manage to the admin of a namespace, see auth.Guard.Delegate.
+	Delegated bool
 	// Stored is true if the handler itself checks the right to the topic of the stored message. See Message.
 	Stored bool
 	// Lasts is set if the request stays in effect after the permission check. If the user later loses a permission that
@@ -56,7 +58,11 @@ func (r Rights) require(k *auth.Check, a Access, req *remoting.Command) {
 		k.Server()
 		return
 	case Manage:
-		k.Administrator()
+		if r.Delegated {
+			k.NamespaceAdministrator()
+		} else {
+			k.Administrator()
+		}
 		return
 	}
 	k.Known()

@@ -6,7 +6,6 @@ package accesscmd
 import (
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -200,25 +199,13 @@ func (f limitFlag) Type() string {
 	return "number"
 }
 
-// byteUnits has the factors of the units, in lower case.
-var byteUnits = map[string]float64{
-	"b": 1, "kb": 1e3, "mb": 1e6, "gb": 1e9, "tb": 1e12,
-	"kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30, "tib": 1 << 40,
-}
-
-func (f limitFlag) Set(text string) error {
+func (f limitFlag) Set(text string) (err error) {
 	text = strings.TrimSuffix(strings.ToLower(strings.TrimSpace(text)), "/s")
-	number := strings.TrimRight(text, "bkmgti")
-	if !f.bytes || number == text {
-		n, err := textvalue.Int(text, 64)
-		*f.to = &n
-		return err
+	*f.to = new(int64)
+	if f.bytes {
+		**f.to, err = textvalue.Bytes(text)
+	} else {
+		**f.to, err = textvalue.Int(text, 64)
 	}
-	x, err := textvalue.Float(number)
-	factor, known := byteUnits[text[len(number):]]
-	if err != nil || !known || x < 0 || x*factor > math.MaxInt64/2 {
-		return errors.New("want a number of bytes, or a size such as 500kB or 10MiB")
-	}
-	*f.to = new(int64(math.Ceil(x * factor)))
-	return nil
+	return err
 }

@@ -4,6 +4,7 @@
 package accesscmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -27,7 +28,7 @@ func newUserConfine() *cobra.Command {
 		Long: "Replace the role and all entries of a user by the rights to one namespace. A user that does not exist is\n" +
 			"created, and its secret key is printed.\n\n" +
 			"Within the namespace, a viewer sees topics, groups and messages. An operator also sends and consumes, and\n" +
-			"creates and changes topics and groups. An admin also deletes them.",
+			"creates and changes topics and groups. An admin also deletes them, and manages the namespace's users.",
 		Example: "  goddard user confine test-team test\n  goddard user confine auditor prod --role viewer",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			role, err := auth.ParseRole(roleName)
@@ -99,7 +100,7 @@ func warnIfUnconfined(cmd *cobra.Command, u *auth.User) {
 // roleText returns the role of a user for a table, such as "operator" or "operator in test".
 func roleText(u *auth.User) string {
 	if name, role := u.Confinement(); name != "" {
-		return fmt.Sprintf("%s in %s", role, name)
+		return fmt.Sprintf("%s in %s", cmp.Or(role, "none"), name)
 	}
 	if u.Role == auth.NoRole {
 		return "-"

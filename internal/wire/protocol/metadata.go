@@ -82,6 +82,8 @@ type Definitions struct {
 	Topics   []TopicDefinition `json:"topics"`
 	Groups   []GroupDefinition `json:"groups"`
 	Settings map[string]string `json:"settings"` // the settings that apply to all brokers
+	// Limits has the values of NamespaceUsage.Own that the tool is about to set, by namespace. Only a check uses them.
+	Limits map[string]NamespaceAmounts `json:"limits,omitempty"`
 }
 
 // TopicDefinition holds the complete settings of a topic, and the broker groups that have the topic. The names of

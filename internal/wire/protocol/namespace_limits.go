@@ -22,7 +22,9 @@ type NamespaceAmounts struct {
 type NamespaceUsage struct {
 	Limits NamespaceAmounts `json:"limits"`
 	Name   string           `json:"name"`
-	Used   NamespaceAmounts `json:"used"`
+	// Own has the limits that were set for this namespace, without the defaults. Release 1.5.0 does not send it.
+	Own  *NamespaceAmounts `json:"own,omitempty"`
+	Used NamespaceAmounts  `json:"used"`
 }
 
 // NamespaceList is the body of the responses to LIST_NAMESPACES and LIMIT_NAMESPACE.

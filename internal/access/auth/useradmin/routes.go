@@ -43,9 +43,10 @@ func Routes(users *auth.Directory, gate router.Gate, broker string) []router.Rou
 		{Code: protocol.AuthGetACL, Name: "acl", Handle: h.getACL},
 		{Code: protocol.AuthListACL, Name: "acls", Handle: h.listACLs},
 	}
+	delegated := router.Rights{Delegated: true, Note: "in a namespace, only for the users who are confined to it"}
 	goddard := []router.Route{
-		{Code: protocol.ListUsers, Name: "list users", Handle: h.list},
-		{Code: protocol.ChangeUser, Name: "change user", Handle: h.change},
+		{Code: protocol.ListUsers, Name: "list users", Handle: h.list, Rights: delegated},
+		{Code: protocol.ChangeUser, Name: "change user", Handle: h.change, Rights: delegated},
 		{Code: protocol.ExplainAccess, Name: "explain access", Handle: h.explain},
 		{Code: protocol.ListRefusals, Name: "list refusals", Handle: h.refusals},
 	}
@@ -119,17 +120,24 @@ func refusal(err error, invalid int32) error {
 // list serves LIST_USERS. With the field secrets, the response has the secret keys. A gRPC endpoint that runs alone
 // copies them, and reports their use in the body.
 func (h *handler) list(x *remoting.Exchange) (*remoting.Command, error) {
-	var use auth.Use
-	if len(x.Request.Body) > 0 && decode(x, &use) == nil { // A report that is too large must not stop the copy.
-		h.gate.Guard.AddUse(use)
+	caller := auth.Caller(h.gate.Caller(x))
+	delegate, err := h.gate.Guard.Delegate(caller)
+	if err != nil {
+		return nil, err
 	}
 	users := h.users.Visible()
+	var use auth.Use
+	if delegate != nil {
+		users = delegate.Team(users)
+	} else if len(x.Request.Body) > 0 && decode(x, &use) == nil { // A report that is too large must not stop the copy.
+		h.gate.Guard.AddUse(use)
+	}
 	if x.Request.Fields.Text("secrets") != "true" {
 		for i := range users {
 			users[i] = users[i].WithoutSecrets()
 		}
 	}
-	return answer(auth.Listing{Users: users, Shared: h.users.Shared(), LogOnly: h.gate.Guard.LogOnly()})
+	return answer(auth.Listing{Users: users, Shared: h.users.Shared(), LogOnly: h.gate.Guard.LogOnly(), Caller: caller.User})
 }
 
 func (h *handler) change(x *remoting.Exchange) (*remoting.Command, error) {
@@ -137,7 +145,13 @@ func (h *handler) change(x *remoting.Exchange) (*remoting.Command, error) {
 	if err := decode(x, &c); err != nil {
 		return nil, refusal(err, protocol.InvalidParameter)
 	}
-	out, err := h.users.Do(x.Context(), h.author(x, "", ""), &c)
+	delegate, err := h.gate.Guard.Delegate(auth.Caller(h.gate.Caller(x)))
+	if err != nil {
+		return nil, err
+	}
+	by := h.author(x, "", "")
+	by.Delegate = delegate
+	out, err := h.users.Do(x.Context(), by, &c)
 	if err != nil {
 		return nil, refusal(err, protocol.InvalidParameter)
 	}

@@ -8,6 +8,8 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/access/quota"
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
@@ -17,14 +19,22 @@ import (
 
 const maxChange = 4 << 10 // bytes
 
-// Routes returns the routes that read and change quotas. Any broker serves them. users is whether access control is on.
-func Routes(l *quota.Limiter, users bool) []router.Route {
+// Routes returns the routes that read and change quotas. Any broker serves them.
+func Routes(l *quota.Limiter, users *auth.Directory, gate router.Gate) []router.Route {
 	answer := func(listing quota.Listing) (*remoting.Command, error) {
-		listing.Users, listing.Groups = users, true
+		listing.Users, listing.Groups = gate.Guard != nil, true
 		body, err := json.Marshal(listing)
 		return &remoting.Command{Body: body}, err
 	}
-	list := func(*remoting.Exchange) (*remoting.Command, error) { return answer(l.List()) }
+	list := func(x *remoting.Exchange) (*remoting.Command, error) {
+		listing := l.List()
+		if name := gate.Guard.ConfinementOf(auth.Caller(gate.Caller(x))); name != "" {
+			members := auth.NamesIn(name, users.List())
+			listing.Quotas = slices.DeleteFunc(listing.Quotas, func(q quota.Quota) bool { return !q.In(name, members) })
+		}
+		return answer(listing)
+	}
+	listRights := router.Rights{Find: needList, Note: "a confined user gets those of its namespace, with Get on all topics there"}
 	change := func(x *remoting.Exchange) (*remoting.Command, error) {
 		var c quota.Change
 		if len(x.Request.Body) > maxChange || json.Unmarshal(x.Request.Body, &c) != nil {
@@ -44,8 +54,16 @@ func Routes(l *quota.Limiter, users bool) []router.Route {
 	// The pool is their own: without a quorum, changes wait for seconds.
 	pool := router.NewPool(router.PoolConfig{Name: "quotas", Workers: 2, Capacity: 1000})
 	return []router.Route{
-		{Code: protocol.ListQuotas, Name: "list quotas", Access: router.Get.On(router.Cluster), Handle: list, Pool: pool},
+		{Code: protocol.ListQuotas, Name: "list quotas", Access: router.Get.On(router.Cluster), Rights: listRights, Handle: list, Pool: pool},
 		{Code: protocol.ChangeQuota, Name: "change quota", Access: router.Update.On(router.Cluster), Handle: change, Pool: pool},
+	}
+}
+
+func needList(k *auth.Check, actions auth.Actions, _ *remoting.Command) {
+	if name := k.Confinement(); name != "" {
+		k.Need(actions, auth.Topic, []byte(namespace.Prefix(name)))
+	} else {
+		k.Need(actions, auth.Cluster, nil)
 	}
 }
 

@@ -86,6 +86,13 @@ func (h *DefinitionHandler) Apply(x *remoting.Exchange) (*remoting.Command, erro
 	if err := refuseOnSlave(h.Topics.Role); err != nil {
 		return nil, err
 	}
+	var scope protocol.Scope
+	if err := header.Decode(x.Request.Fields, &scope); err != nil {
+		return nil, err
+	}
+	if scope.Groups != "" { // A decision is bound by the limits that are set.
+		d.Limits = nil
+	}
 	var values []config.KV
 	for _, key := range slices.Sorted(maps.Keys(d.Settings)) {
 		values = append(values, config.KV{Key: key, Value: config.WithoutUnit(key, d.Settings[key])})
@@ -171,7 +178,7 @@ func (h *DefinitionHandler) check(x *remoting.Exchange, d *protocol.Definitions,
 		}
 		add(metadata.Topics, c.TopicName, err)
 	}
-	refused, err := h.checkLimits(d.Topics)
+	refused, err := h.checkLimits(d)
 	add(metadata.Topics, refused, err)
 	defined := map[string]*group.Config{}
 	for _, g := range d.Groups {
@@ -204,9 +211,9 @@ func (h *DefinitionHandler) check(x *remoting.Exchange, d *protocol.Definitions,
 }
 
 // checkLimits returns a topic and an error if the definitions together exceed a limit of a namespace.
-func (h *DefinitionHandler) checkLimits(topics []protocol.TopicDefinition) (refused string, err error) {
+func (h *DefinitionHandler) checkLimits(d *protocol.Definitions) (refused string, err error) {
 	var planned []namespacelimit.Placed
-	for _, t := range topics {
+	for _, t := range d.Topics {
 		c := t.Config.Clone()
 		for key, value := range c.Attributes {
 			c.Attributes[key] = attr.WithoutUnit(key, value)
@@ -215,7 +222,7 @@ func (h *DefinitionHandler) checkLimits(topics []protocol.TopicDefinition) (refu
 			planned = append(planned, namespacelimit.Placed{Group: broker, Config: c})
 		}
 	}
-	return h.Limits.Check(planned...)
+	return h.Limits.CheckWith(d.Limits, planned...)
 }
 
 // previewTopic returns c if a topic with the settings before can get these.

@@ -99,7 +99,7 @@ func requestRights() map[int32]router.Rights {
 	set(router.Rights{Find: inBody(needDeletedTopics)}, protocol.DeleteTopicInBrokerList)
 	set(router.Rights{
 		Find: inBody(needDefinitions),
-		Note: "also Get on the cluster, and Update on it for settings",
+		Note: "also Get on the cluster unless the user is confined, and Update on it for settings",
 	}, protocol.ApplyDefinitions)
 	set(router.Rights{Group: group, Or: auth.Sub}, protocol.GetSubscriptionGroupConfig)
 	set(router.Rights{Group: group},
@@ -301,7 +301,9 @@ func needDeletedGroups(n needs, b *protocol.DeleteGroupListBody) {
 }
 
 func needDefinitions(n needs, b *protocol.Definitions) {
-	n.check.Need(auth.Get, auth.Cluster, nil)
+	if n.check.Confinement() == "" {
+		n.check.Need(auth.Get, auth.Cluster, nil)
+	}
 	if len(b.Settings) > 0 {
 		n.check.Need(auth.Update, auth.Cluster, nil)
 	}

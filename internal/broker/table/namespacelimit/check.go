@@ -17,6 +17,11 @@ import (
 // Check returns a *protocol.Error if topics cannot get the planned settings together. It also returns one of the
 // topics that cause the error. It does not wait for the controllers, and does not take the lock of the topic table.
 func (l *Limiter) Check(planned ...Placed) (refused string, err error) {
+	return l.CheckWith(nil, planned...)
+}
+
+// CheckWith is like Check, as if the limits in proposed had been set. Its keys are namespaces.
+func (l *Limiter) CheckWith(proposed map[string]protocol.NamespaceAmounts, planned ...Placed) (refused string, err error) {
 	groups := l.brokerGroups()
 	byNamespace := map[string][]Placed{}
 	for _, p := range planned {
@@ -25,7 +30,7 @@ func (l *Limiter) Check(planned ...Placed) (refused string, err error) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(byNamespace)) {
-		limits := l.limitsOf(name)
+		limits := l.limitsWith(name, proposed)
 		if limits == (protocol.NamespaceAmounts{}) {
 			continue
 		}

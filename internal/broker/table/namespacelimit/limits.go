@@ -55,12 +55,20 @@ func (e entry) put() metadata.Op {
 }
 
 // limitsOf returns the limits that apply to a namespace.
-func (l *Limiter) limitsOf(name string) protocol.NamespaceAmounts {
+func (l *Limiter) limitsOf(name string) protocol.NamespaceAmounts { return l.limitsWith(name, nil) }
+
+// limitsWith is like limitsOf, as if the limits in proposed had been set.
+func (l *Limiter) limitsWith(name string, proposed map[string]protocol.NamespaceAmounts) protocol.NamespaceAmounts {
 	if name == "" {
 		return protocol.NamespaceAmounts{}
 	}
-	own := l.entry(name)
-	defaults := l.entry(protocol.DefaultLimits)
+	get := func(key string) protocol.NamespaceAmounts {
+		if limits, found := proposed[key]; found {
+			return limits
+		}
+		return l.entry(key).NamespaceAmounts
+	}
+	own, defaults := get(name), get(protocol.DefaultLimits)
 	return protocol.NamespaceAmounts{
 		Queues:         cmp.Or(own.Queues, defaults.Queues),
 		RetentionHours: cmp.Or(own.RetentionHours, defaults.RetentionHours),

@@ -166,7 +166,7 @@ func (l *Limiter) List(only string) protocol.NamespaceList {
 	}
 	list := protocol.NamespaceList{Shared: l.shared()}
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		one := protocol.NamespaceUsage{Name: name, Limits: l.limitsOf(name), Used: all[name].total()}
+		one := protocol.NamespaceUsage{Name: name, Limits: l.limitsOf(name), Own: new(l.entry(name).NamespaceAmounts), Used: all[name].total()}
 		list.Namespaces = append(list.Namespaces, one)
 	}
 	return list
