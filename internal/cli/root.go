@@ -5,6 +5,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"io"
 	"os"
 	"strings"
@@ -32,6 +33,7 @@ const (
 	exitOK     = 0
 	exitFailed = 1 // The command failed.
 	exitUsage  = 2 // The arguments were invalid, and the command did nothing.
+	exitDrift  = 3 // A dry run with --exit-code has found changes.
 )
 
 // Main runs the command line of this process and returns its exit code.
@@ -74,6 +76,8 @@ func Run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer
 	switch {
 	case err == nil:
 		return exitOK
+	case errors.Is(err, command.ErrDrift):
+		return exitDrift
 	case !attempt.HadInvalidArguments(err):
 		return exitFailed
 	default:

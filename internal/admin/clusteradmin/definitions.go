@@ -39,6 +39,12 @@ type Defined struct {
 
 // ReadDefined returns the topics, groups and settings of a target, without those of the system. It fails if a broker does not respond.
 func ReadDefined(ctx context.Context, a *admin.Conn, t admin.Target) (*Defined, error) {
+	return ReadDefinedFor(ctx, a, t, "")
+}
+
+// ReadDefinedFor is like ReadDefined for a caller that works in a namespace, unless that is "". Such a caller may lack
+// the right to the settings, and then gets none.
+func ReadDefinedFor(ctx context.Context, a *admin.Conn, t admin.Target, namespace string) (*Defined, error) {
 	brokers, err := a.Readable(ctx, t)
 	if err != nil {
 		return nil, err
@@ -47,7 +53,9 @@ func ReadDefined(ctx context.Context, a *admin.Conn, t admin.Target) (*Defined, 
 	if err != nil {
 		return nil, err
 	}
-	parts, err := admin.Each("read the definitions", brokers, func(b admin.Broker) (*brokerTables, error) { return tablesAt(ctx, a, b) })
+	parts, err := admin.Each("read the definitions", brokers, func(b admin.Broker) (*brokerTables, error) {
+		return tablesAt(ctx, a, b, namespace == "")
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -101,7 +109,7 @@ type brokerTables struct {
 	changed *protocol.SharedSettings // nil: the broker cannot tell
 }
 
-func tablesAt(ctx context.Context, a *admin.Conn, b admin.Broker) (t *brokerTables, err error) {
+func tablesAt(ctx context.Context, a *admin.Conn, b admin.Broker, needsSettings bool) (t *brokerTables, err error) {
 	t = new(brokerTables)
 	if t.topics, _, err = topicsAt(ctx, a, b.Addr); err != nil {
 		return nil, err
@@ -109,7 +117,11 @@ func tablesAt(ctx context.Context, a *admin.Conn, b admin.Broker) (t *brokerTabl
 	if t.groups, err = groupadmin.GroupsAt(ctx, a, b.Addr); err != nil {
 		return nil, err
 	}
-	if t.running, err = a.SettingsAt(ctx, admin.NodeSettings(admin.Node{Broker: b})); err != nil {
+	t.running, err = a.SettingsAt(ctx, admin.NodeSettings(admin.Node{Broker: b}))
+	if !needsSettings && admin.IsCode(err, protocol.NoPermission) {
+		return t, nil
+	}
+	if err != nil {
 		return nil, err
 	}
 	resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.GetSharedSettings})

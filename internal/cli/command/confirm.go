@@ -50,11 +50,15 @@ func (c *Confirmation) AddForcing(cmd *cobra.Command, usage string) {
 
 // Plan returns the plan of a change, with the answer that the flags give.
 func (c *Confirmation) Plan(cmd *cobra.Command, a *admin.Conn, t admin.Target, what change.Change) (*change.Plan, error) {
-	var answer change.Answer
+	return change.Make(cmd.Context(), a, t, what, c.Answer())
+}
+
+// Answer returns the answer that the flags give.
+func (c *Confirmation) Answer() change.Answer {
 	if c.Yes {
-		answer = change.Yes
+		return change.Yes
 	}
-	return change.Make(cmd.Context(), a, t, what, answer)
+	return change.Answer{}
 }
 
 // Settle returns nil if a plan may be applied. On a terminal, it asks the question, and asks again while the change

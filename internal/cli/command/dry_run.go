@@ -6,6 +6,8 @@ package command
 // The output of a dry run.
 
 import (
+	"errors"
+
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
@@ -13,6 +15,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/cli/render"
 )
+
+// ErrDrift is returned by a dry run that has found changes, if the user has asked for an exit code that says so.
+var ErrDrift = errors.New("the cluster differs from the file")
 
 // jsonPlan is the JSON form of a plan. Its fields have the same names as in the HTTP API.
 type jsonPlan struct {

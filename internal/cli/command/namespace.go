@@ -45,6 +45,24 @@ func AddNamespace(cmd *cobra.Command) {
 	}
 }
 
+// notOfContext is the annotation of a flag that takes no value from a context.
+const notOfContext = "goddard_not_of_context"
+
+// AddExplicitNamespace adds --namespace to a command for which the namespace of a context does not count.
+func AddExplicitNamespace(cmd *cobra.Command, usage string) {
+	cmd.Flags().String(namespaceFlag, "", usage+" (that of a context does not count)")
+	cmd.Flags().Lookup(namespaceFlag).Annotations = map[string][]string{notOfContext: {}}
+}
+
+// ExplicitNamespace returns the value of that flag, or a UsageError. An empty value is invalid, because a script with
+// an unset variable would otherwise work on the whole cluster.
+func ExplicitNamespace(cmd *cobra.Command) (string, error) {
+	if !cmd.Flags().Changed(namespaceFlag) {
+		return "", nil
+	}
+	return NamespaceOf(cmd), CheckNamespace(NamespaceOf(cmd))
+}
+
 // NamespaceOf returns the namespace of a command that runs, from --namespace or from the context, or "".
 func NamespaceOf(cmd *cobra.Command) string {
 	if flag := cmd.Flags().Lookup(namespaceFlag); flag != nil {
@@ -70,7 +88,7 @@ func CheckNamespace(name string) error {
 // useNamespace gives a command the namespace of a context, unless --namespace is on the command line.
 func useNamespace(cmd *cobra.Command, named NamedCluster) error {
 	flag := cmd.Flags().Lookup(namespaceFlag)
-	if flag == nil || flag.Changed {
+	if flag == nil || flag.Changed || flag.Annotations[notOfContext] != nil {
 		return nil
 	}
 	return flag.Value.Set(named.Namespace)

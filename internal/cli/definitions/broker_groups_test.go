@@ -76,7 +76,7 @@ func TestBrokerGroupsOfTopics(t *testing.T) {
 			t.Errorf("topic %s has %d groups, want %d", name, got, want)
 		}
 	}
-	exported, err := Write(d)
+	exported, _, err := Write(d, Access{}, "")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -86,7 +86,7 @@ func TestExportIsWhatWasApplied(t *testing.T) {
 	if _, err := apply(d, everything); err != nil {
 		t.Fatal(err)
 	}
-	text, err := Write(d)
+	text, _, err := Write(d, Access{}, "")
 	if string(text) != everything || err != nil {
 		t.Fatalf("got %v\n%s", err, text)
 	}
@@ -153,9 +153,9 @@ func TestFaultsOfUsers(t *testing.T) {
 	t.Parallel()
 	const key = "secretKey: long-enough-secret"
 	for users, want := range map[string]string{
-		"{" + key + "}":            "the user has no name",
-		"{name: a b, " + key + "}": "invalid user name",
-		"{name: a}":                "want either secretKey or secretKeyFile",
+		"{" + key + "}":                                  "the user has no name",
+		"{name: a b, " + key + "}":                       "invalid user name",
+		"{name: a, secretKey: }":                         "secretKey has no value",
 		"{name: a, secretKeyFile: f, " + key + "}":       "want either secretKey or secretKeyFile",
 		"{name: a, secretKey: tiny-secret}":              "want one line of 12 to 256 characters",
 		"{name: a, secretKeyFile: absent}":               "secretKeyFile: open ",
@@ -164,7 +164,7 @@ func TestFaultsOfUsers(t *testing.T) {
 		"{name: a, group: [g], " + key + "}":             "did you mean groups?",
 		"{name: a, " + key + "}, {name: a, " + key + "}": "user a is also in line 1",
 	} {
-		_, err := Read(strings.NewReader("users: ["+users+"]"), t.TempDir()+"/file.yaml")
+		_, err := Read(strings.NewReader("users: ["+users+"]"), t.TempDir()+"/file.yaml", Options{})
 		if text := fmt.Sprint(err); !strings.Contains(text, want) || strings.Contains(text, "-secret") {
 			t.Errorf("%s: got %s, want %s without the key", users, text, want)
 		}
@@ -181,7 +181,7 @@ func FuzzParse(f *testing.F) {
 		if _, err := apply(d, text); err != nil {
 			return
 		}
-		exported, err := Write(d)
+		exported, _, err := Write(d, Access{}, "")
 		if err != nil {
 			t.Fatal(err)
 		}

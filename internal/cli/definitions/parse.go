@@ -15,6 +15,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/goddard-mq/goddard/internal/access/namespace"
+	"github.com/goddard-mq/goddard/internal/access/quota"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/text/yamllimit"
@@ -24,10 +26,17 @@ import (
 
 // File is a file of definitions.
 type File struct {
+	// Namespace is "" unless this is a team's file. The entries have full names in both cases.
+	Namespace string
+
 	topics   []entry[topicConfig]
 	groups   []entry[groupConfig]
 	settings []setting
 	users    []user
+	limits   []amounts[protocol.NamespaceAmounts]
+	quotas   []amounts[quota.Quota]
+	// listsQuotas is true if the file has the key quotas, even with an empty list.
+	listsQuotas bool
 }
 
 type entry[C any] struct {
@@ -105,19 +114,25 @@ func (f Faults) orNil() error {
 type parser struct {
 	faults   Faults
 	expanded int
-	sections int // keys at the top of its documents
+	team     string // is File.Namespace
 }
 
+// section is a key at the top of a document, and its value.
+type section struct{ key, value *yaml.Node }
+
 // Parse reads YAML or JSON in UTF-8. The error is Faults.
-func Parse(text []byte) (*File, error) {
+func Parse(text []byte) (*File, error) { return parseIn(text, "") }
+
+// parseIn is like Parse for a file that must describe one namespace, unless team is "".
+func parseIn(text []byte, team string) (*File, error) {
 	if len(text) > MaxBytes {
 		return nil, Faults{{Text: fmt.Sprintf("the file has more than %d MiB: divide it", MaxBytes>>20)}}
 	}
 	if err := yamllimit.CheckText(text, maxElements); err != nil {
 		return nil, Faults{{Text: err.Error()}}
 	}
-	var p parser
-	f := new(File)
+	p := parser{team: team}
+	var sections []section
 	for decoder := yaml.NewDecoder(bytes.NewReader(text)); ; {
 		var document yaml.Node
 		if err := decoder.Decode(&document); errors.Is(err, io.EOF) {
@@ -125,13 +140,30 @@ func Parse(text []byte) (*File, error) {
 		} else if err != nil {
 			return nil, syntaxFault(err, text)
 		}
-		p.document(f, document.Content[0])
+		for key, value := range p.pairs(document.Content[0], "the file") {
+			sections = append(sections, section{key, value})
+		}
 	}
-	if len(p.faults) == 0 && p.sections == 0 {
+	f := new(File)
+	for _, s := range sections { // All names depend on the namespace, wherever it stands.
+		if s.key.Value == "namespace" {
+			p.ownNamespace(f, s)
+		}
+	}
+	f.Namespace = p.team
+	for _, s := range sections {
+		p.section(f, s.key, s.value)
+	}
+	if len(p.faults) == 0 && len(sections) == 0 {
 		p.faults.add(0, "the file is empty: want topics, groups or settings, as 'goddard cluster export' writes them")
 	}
 	checkRepeated(&p.faults, &topics, f.topics)
 	checkRepeated(&p.faults, &groups, f.groups)
+	checkUnique(&p.faults, "namespace", f.limits)
+	checkUnique(&p.faults, "the quota of", f.quotas)
+	if len(p.faults) == 0 {
+		f.checkQuotaUsers(&p.faults)
+	}
 	return f, p.faults.orNil()
 }
 
@@ -150,33 +182,47 @@ func syntaxFault(err error, file []byte) Faults {
 	return Faults{{line, "not valid YAML here or just below: " + config.Excerpt(text)}}
 }
 
-func (p *parser) document(f *File, root *yaml.Node) {
-	for key, value := range p.pairs(root, "the file") {
-		switch p.sections++; key.Value {
-		case "topics":
-			f.topics = append(f.topics, entries(p, &topics, value)...)
-		case "groups":
-			f.groups = append(f.groups, entries(p, &groups, value)...)
-		case "users":
-			p.users(f, value)
-		case "settings":
-			for key, value := range p.pairs(value, "settings") {
-				text, ok := p.text(key.Value, value)
-				switch {
-				case !ok:
-				case strings.ContainsAny(text, "\r\n"):
-					p.faults.add(key.Line, "setting %.100s: a value cannot have several lines", key.Value)
-				case slices.ContainsFunc(f.settings, func(s setting) bool { return s.key == key.Value }):
-					p.faults.add(key.Line, "setting %.100s occurs twice", key.Value)
-				case len(f.settings) >= maxInner:
-					p.faults.add(key.Line, "there are more than %d settings", maxInner)
-				default:
-					text = config.WithoutUnit(key.Value, strings.TrimSpace(text))
-					f.settings = append(f.settings, setting{key.Line, key.Value, text})
-				}
-			}
+func (p *parser) section(f *File, key, value *yaml.Node) {
+	switch key.Value {
+	case "namespace":
+	case "topics":
+		f.topics = append(f.topics, entries(p, &topics, value)...)
+	case "groups":
+		f.groups = append(f.groups, entries(p, &groups, value)...)
+	case "users":
+		p.users(f, value)
+	case "namespaces":
+		for _, element := range p.list(value, "namespaces", maxAmounts) {
+			p.limits(f, element)
+		}
+	case "quotas":
+		f.listsQuotas = true
+		for _, element := range p.list(value, "quotas", maxAmounts) {
+			p.quota(f, element)
+		}
+	case "settings":
+		p.settings(f, value)
+	default:
+		p.unknown(key, []string{"topics", "groups", "settings", "users", "namespace", "namespaces", "quotas"})
+	}
+}
+
+func (p *parser) settings(f *File, n *yaml.Node) {
+	for key, value := range p.pairs(n, "settings") {
+		text, ok := p.text(key.Value, value)
+		switch {
+		case !ok:
+		case p.team != "":
+			p.faults.add(key.Line, "setting %.100s applies to the whole cluster, and this is the file of namespace %s", key.Value, p.team)
+		case strings.ContainsAny(text, "\r\n"):
+			p.faults.add(key.Line, "setting %.100s: a value cannot have several lines", key.Value)
+		case slices.ContainsFunc(f.settings, func(s setting) bool { return s.key == key.Value }):
+			p.faults.add(key.Line, "setting %.100s occurs twice", key.Value)
+		case len(f.settings) >= maxInner:
+			p.faults.add(key.Line, "there are more than %d settings", maxInner)
 		default:
-			p.unknown(key, []string{"topics", "groups", "settings", "users"})
+			text = config.WithoutUnit(key.Value, strings.TrimSpace(text))
+			f.settings = append(f.settings, setting{key.Line, key.Value, text})
 		}
 	}
 }
@@ -330,6 +376,7 @@ func readEntry[C any](p *parser, k *kind[C], n *yaml.Node) entry[C] {
 			keys, values = append(keys, key), append(values, value)
 		}
 	}
+	e.name = p.fullName(p.team, e.name, e.line)
 	e.config = k.create(e.name)
 	for i, key := range keys {
 		e.keys = append(e.keys, key.Value)
@@ -343,6 +390,7 @@ func readEntry[C any](p *parser, k *kind[C], n *yaml.Node) entry[C] {
 			e.groupCount = p.groupCount(values[i])
 		case key.Value == "attributes":
 			*k.attributes(e.config) = p.attributes(values[i])
+			namespace.FullAttributes(p.team, *k.attributes(e.config))
 		case len(fields) == 0:
 			p.unknown(key, k.keys())
 		case len(fields) > 1 && slices.ContainsFunc(keys, func(o *yaml.Node) bool { return o.Value == fields[0].key || o.Value == fields[1].key }):

@@ -24,14 +24,15 @@ type Plan struct {
 
 // Change is a part of a Plan.
 type Change struct {
-	Line    int      `json:"line"`
-	Kind    string   `json:"kind"` // topic, group, setting or user
+	Line    int      `json:"line,omitempty"` // 0 for a removal
+	Kind    string   `json:"kind"`           // topic, group, setting, namespace, quota or user
 	Name    string   `json:"name"`
 	New     bool     `json:"new"`
+	Removed bool     `json:"removed,omitempty"`
 	Brokers []string `json:"brokers,omitempty"` // none for a setting
 	Text    string   `json:"change,omitempty"`
 	// Objection says why the change needs consent, or is empty. It follows Kind and Name in a sentence.
-	Objection string `json:"-"`
+	Objection string `json:"objection,omitempty"`
 }
 
 // Plan compares the file with a cluster. The error is Faults.

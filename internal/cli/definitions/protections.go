@@ -68,6 +68,11 @@ func (k *kind[C]) dropped(old *C, e *entry[C]) string {
 			missing = append(missing, p.key+": "+p.value)
 		}
 	}
+	return leftOut(missing)
+}
+
+// leftOut returns Change.Objection for some keys with their present values.
+func leftOut(missing []string) string {
 	if len(missing) == 0 {
 		return ""
 	}

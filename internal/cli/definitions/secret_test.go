@@ -12,7 +12,7 @@ import (
 )
 
 func readUser(t *testing.T, lines string) (*File, error) {
-	return Read(strings.NewReader("users:\n- name: a\n  "+lines), t.TempDir()+"/file.yaml")
+	return Read(strings.NewReader("users:\n- name: a\n  "+lines), t.TempDir()+"/file.yaml", Options{})
 }
 
 func TestPlaceholdersBecomeNoKeys(t *testing.T) {

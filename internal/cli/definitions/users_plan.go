@@ -42,13 +42,25 @@ func (f *File) PlanUsers(existing []auth.User) (plan UserPlan, err error) {
 		case old == nil && u.hasPlaceholder():
 			faults.add(u.line, "user %s: %s: write the key itself after secretKey, or into the file that secretKeyFile names", name, notReplaced)
 		case old == nil:
-			created := Change{Line: u.line, Kind: "user", Name: name, New: true}
-			plan.Missing = append(plan.Missing, UserChange{Change: created, Command: u.create})
+			plan.Missing = append(plan.Missing, u.creation())
+		case f.Namespace != "" && !old.IsIn(f.Namespace):
+			faults.add(u.line, "user %s exists, and is not confined to the namespace %s: choose another name", name, f.Namespace)
 		default:
 			plan.compare(&u, old)
 		}
 	}
 	return plan, faults.orNil()
+}
+
+// creation returns the change that creates the user.
+func (u *user) creation() UserChange {
+	c := UserChange{Change: Change{Line: u.line, Kind: "user", Name: u.create.Name, New: true}, Command: u.create}
+	if u.create.Secret == "" {
+		c.Text = "its key is random: 'goddard user rotate' prints a new one"
+		c.Command.Secret = auth.NewSecret()
+		c.Command.Op = auth.OpGrant // Unlike OpCreate, it succeeds if another server has just chosen another key.
+	}
+	return c
 }
 
 // compare adds a user that exists.
@@ -83,7 +95,7 @@ func (u *user) changeFrom(old *auth.User) UserChange {
 	want := u.wanted()
 	c := UserChange{
 		Change:  Change{Line: u.line, Kind: "user", Name: old.Name},
-		Command: auth.Command{Op: auth.OpReplace, Name: old.Name, Role: &want.Role, Entries: want.Entries},
+		Command: auth.Command{Op: auth.OpReplace, Name: old.Name, Role: &want.Role, Entries: want.Entries, Within: u.create.Within},
 	}
 	var texts []string
 	differs := func(part, text string) {
@@ -91,18 +103,24 @@ func (u *user) changeFrom(old *auth.User) UserChange {
 		texts = append(texts, text)
 	}
 	gains := want.Gains(old)
+	if _, role := want.Confinement(); role != auth.NoRole && len(gains) > 0 && roleOf(want) != roleOf(old) {
+		gains = []string{"the role " + roleOf(want)}
+	}
 	// A key that is being replaced counts, so that a file does not undo a rotation.
 	hasKey := slices.ContainsFunc(old.Keys, func(k auth.Key) bool { return k.Secret == u.create.Secret })
-	if !hasKey && !u.hasPlaceholder() {
+	if !hasKey && u.create.Secret != "" && !u.hasPlaceholder() {
 		c.Command.Secret = u.create.Secret
 		c.Command.Grace = auth.DefaultGrace
 		differs("secret key", "another secret key, while an old one works for "+textvalue.FormatHours(int64(auth.DefaultGrace.Hours())))
 		gains = append(gains, "another secret key")
 	}
-	if want.Role != old.Role {
-		differs("role", fmt.Sprintf("role %s -> %s", cmp.Or(old.Role, "none"), cmp.Or(want.Role, "none")))
+	// The entries of a role in a namespace are named only if that role stays.
+	before, after := old.Entries, want.Entries
+	if roleOf(want) != roleOf(old) {
+		differs("role", fmt.Sprintf("role %s -> %s", roleOf(old), roleOf(want)))
+		before, after = beyondRole(old), beyondRole(want)
 	}
-	if rights := describeRights(old.Entries, want.Entries); rights != "" {
+	if rights := describeRights(before, after); rights != "" {
 		differs("rights", rights)
 	}
 	if want.Disabled != old.Disabled {
@@ -120,6 +138,25 @@ func (u *user) changeFrom(old *auth.User) UserChange {
 	}
 	c.Objection = strings.Join(objections, ", and ")
 	return c
+}
+
+// roleOf returns a text such as "none", "admin" or "operator in test".
+func roleOf(u *auth.User) string {
+	if name, role := u.Confinement(); name != "" {
+		return fmt.Sprintf("%s in %s", cmp.Or(role, "none"), name)
+	}
+	return string(cmp.Or(u.Role, "none"))
+}
+
+// beyondRole returns the entries of a user, without those that its confinement has given it.
+func beyondRole(u *auth.User) []auth.Entry {
+	rest := auth.User{Entries: slices.Clone(u.Entries)}
+	if name, role := u.Confinement(); name != "" {
+		for _, e := range auth.ConfinedEntries(name, role) {
+			rest.Remove(e)
+		}
+	}
+	return rest.Entries
 }
 
 // describeRights returns the entries that end and those that begin, or "" if both lists have the same ones.

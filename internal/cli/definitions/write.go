@@ -14,21 +14,29 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 )
 
 // Write returns the file for a cluster. It leaves out defaults, and the brokers of what all of them have in the same way.
 // A topic keeps its brokers if a new topic would not get them all.
-func Write(d *clusteradmin.Defined) ([]byte, error) {
+//
+// If team is not "", the result is the file of that namespace. skipped has the confined users whose rights no file can express.
+func Write(d *clusteradmin.Defined, access Access, team string) (text []byte, skipped []string, err error) {
 	root := &yaml.Node{Kind: yaml.MappingNode}
-	add(root, "settings", mapping(d.Settings))
-	add(root, "topics", writeEntries(&topics, d.Topics, d.Brokers, len(d.Brokers) > d.TopicGroups))
-	add(root, "groups", writeEntries(&groups, d.Groups, d.Brokers, false))
+	writeLimits(root, access.Namespaces, team)
+	if team == "" {
+		add(root, "settings", mapping(d.Settings))
+	}
+	add(root, "topics", writeEntries(&topics, d.Topics, d.Brokers, len(d.Brokers) > d.TopicGroups, team))
+	add(root, "groups", writeEntries(&groups, d.Groups, d.Brokers, false, team))
+	written, skipped := writeUsers(root, access.Users, team)
+	writeQuotas(root, access.Quotas, team, written)
 	var out bytes.Buffer
 	encoder := yaml.NewEncoder(&out)
 	encoder.SetIndent(2)
-	err := errors.Join(encoder.Encode(root), encoder.Close())
-	return out.Bytes(), err
+	err = errors.Join(encoder.Encode(root), encoder.Close())
+	return out.Bytes(), skipped, err
 }
 
 // name returns a text that other programs must not take for a number or a truth value.
@@ -54,6 +62,14 @@ func value(text string) *yaml.Node {
 
 func add(mapping *yaml.Node, key string, n *yaml.Node) {
 	mapping.Content = append(mapping.Content, name(key), n)
+}
+
+func names(texts []string) *yaml.Node {
+	n := &yaml.Node{Kind: yaml.SequenceNode, Style: yaml.FlowStyle}
+	for _, text := range texts {
+		n.Content = append(n.Content, name(text))
+	}
+	return n
 }
 
 func mapping(values map[string]string) *yaml.Node {
@@ -85,16 +101,19 @@ func variants[C any](k *kind[C], byBroker map[string]*C, brokers []string) (list
 	return list
 }
 
-func writeEntries[C any, M ~map[string]*C](k *kind[C], all map[string]M, brokers []string, alwaysName bool) *yaml.Node {
+func writeEntries[C any, M ~map[string]*C](k *kind[C], all map[string]M, brokers []string, alwaysName bool, team string) *yaml.Node {
 	list := &yaml.Node{Kind: yaml.SequenceNode}
 	for _, key := range slices.Sorted(maps.Keys(all)) {
+		if !namespace.Contains(team, key) {
+			continue
+		}
 		defaults := k.create(key)
 		for _, v := range variants(k, all[key], brokers) {
 			if v.config == nil {
 				continue
 			}
 			n := &yaml.Node{Kind: yaml.MappingNode}
-			add(n, "name", name(key))
+			add(n, "name", name(shortName(team, key)))
 			for _, d := range k.differences(defaults, v.config) {
 				if d.value != "" {
 					add(n, d.key, value(d.value))
@@ -104,11 +123,7 @@ func writeEntries[C any, M ~map[string]*C](k *kind[C], all map[string]M, brokers
 				add(n, "attributes", mapping(attributes))
 			}
 			if alwaysName || len(v.brokers) < len(brokers) {
-				names := &yaml.Node{Kind: yaml.SequenceNode, Style: yaml.FlowStyle}
-				for _, b := range v.brokers {
-					names.Content = append(names.Content, name(b))
-				}
-				add(n, "brokers", names)
+				add(n, "brokers", names(v.brokers))
 			}
 			list.Content = append(list.Content, n)
 		}

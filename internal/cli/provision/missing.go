@@ -47,13 +47,21 @@ func (j *Job) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := j.define(ctx, old); err != nil {
+	limits, err := PlanLimits(ctx, j.Conn, j.Target, j.File)
+	if err != nil {
+		return err
+	}
+	differing := limits.keepNew()
+	if err := j.define(ctx, old, limits); err != nil {
+		return err
+	}
+	if err := limits.Apply(ctx, j.Conn, j.Target); err != nil {
 		return err
 	}
 	if err := j.createUsers(ctx); err != nil {
 		return err
 	}
-	j.logDifferences(old)
+	j.logDifferences(old, differing)
 	return nil
 }
 
@@ -74,8 +82,8 @@ func (j *Job) checkAlone(ctx context.Context, plan *definitions.Plan) error {
 	return nil
 }
 
-// define creates the missing topics, groups and settings.
-func (j *Job) define(ctx context.Context, old *clusteradmin.Defined) error {
+// define creates the missing topics, groups and settings, within the limits that are about to be set.
+func (j *Job) define(ctx context.Context, old *clusteradmin.Defined, limits *LimitPlan) error {
 	missing := j.File.Missing(old, j.Given)
 	if missing.Empty() {
 		return nil
@@ -91,6 +99,7 @@ func (j *Job) define(ctx context.Context, old *clusteradmin.Defined) error {
 	if err := j.checkAlone(ctx, plan); err != nil {
 		return err
 	}
+	plan.Limits = limits.Proposed()
 	j.keepLimits(ctx, old, plan)
 	if len(plan.Changes) == 0 {
 		return nil
@@ -154,11 +163,11 @@ func (j *Job) assess(ctx context.Context, settings map[string]string, groups []p
 // mostNamed limits the list in a warning about differences.
 const mostNamed = 10
 
-// logDifferences warns of what exists already, but not as the file defines it.
-func (j *Job) logDifferences(old *clusteradmin.Defined) {
+// logDifferences warns of what exists already, but not as the file defines it. limits has the differences of limits.
+func (j *Job) logDifferences(old *clusteradmin.Defined, limits []definitions.Change) {
 	plan, _ := j.File.Plan(old) // Faults concern brokers that are absent, and the plan has the rest.
 	var differing []string
-	for _, c := range plan.Changes {
+	for _, c := range slices.Concat(plan.Changes, limits) {
 		_, set := old.Settings[c.Name]
 		kept := !c.New && (c.Kind != "setting" || set || slices.Contains(j.Given, c.Name))
 		if kept {

@@ -38,6 +38,11 @@ func (j *Job) createUsers(ctx context.Context) error {
 	if err := ChangeUsers(ctx, j.Conn, j.Target, plan.Missing); err != nil {
 		return err
 	}
+	for _, u := range plan.Missing {
+		if u.Text != "" {
+			j.Logger.Warn("--apply has no key for a new user, so "+u.Text, "user", u.Name)
+		}
+	}
 	for _, u := range plan.Differing {
 		text := fmt.Sprintf("user %s differs from the file (%s): 'goddard cluster apply' changes it", u.Name, strings.Join(u.Differs, ", "))
 		plan.Warnings = append(plan.Warnings, definitions.Fault{Line: u.Line, Text: text})
@@ -53,7 +58,7 @@ func (j *Job) createUsers(ctx context.Context) error {
 func ChangeUsers(ctx context.Context, a *admin.Conn, t admin.Target, users []definitions.UserChange) error {
 	for _, u := range users {
 		if _, err := accessadmin.ChangeUser(ctx, a, t, u.Command); err != nil {
-			return fmt.Errorf("%s user %s of line %d: %w", u.Command.Op, u.Name, u.Line, err)
+			return fmt.Errorf("user %s of line %d: %w", u.Name, u.Line, err)
 		}
 	}
 	return nil

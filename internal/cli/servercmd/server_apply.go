@@ -17,7 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/node"
 )
 
-const applyUsage = "`file` with topics, groups, users and settings, as for 'goddard cluster apply'; those that are " +
+const applyUsage = "`file` with topics, groups, users, limits and settings, as for 'goddard cluster apply'; those that are " +
 	"missing are created before the server is ready"
 
 // loadDefinitions reads and checks the file of --apply, if there is one. Unlike the settings, it is read only once.
@@ -57,7 +57,7 @@ func (f *serverFlags) loadDefinitions(s *settings) error {
 
 // readDefinitions returns the part of the file that concerns this server.
 func (f *serverFlags) readDefinitions(s *settings) (*definitions.File, error) {
-	file, err := definitions.ReadFile(f.apply)
+	file, err := definitions.ReadFile(f.apply, definitions.Options{OptionalKeys: f.dev.on})
 	if err != nil {
 		return nil, err
 	}
