@@ -5,6 +5,9 @@
 # Clusters can have the same name, and a mirror always has that of its source. So every aggregation and comparison keeps job and namespace.
 # Where a healthy cluster could hide the fault of another one, the rule uses a recorded series that also has the id of the cluster.
 # Servers without a controller, and earlier releases, have no id.
+#
+# An alert about a topic or group has the team's namespace in the label goddard_namespace. label_replace cuts it out of the name,
+# which may begin with a marker such as %DLQ%. The label namespace is that of Kubernetes.
 groups:
   - name: goddard
     rules:
@@ -35,7 +38,7 @@ groups:
 
       - alert: GoddardNeedsPerson
         # Only the server that judges has the metric. The other rules report the same faults in more detail.
-        expr: max by (job, namespace, kind) (goddard_findings{severity=~"error|warning"}) > 0
+        expr: max by (job, namespace, goddard_namespace, kind) (goddard_findings{severity=~"error|warning"}) > 0
         for: 1m
         keep_firing_for: 3m
         labels: {severity: warning}
@@ -149,7 +152,10 @@ groups:
           runbook_url: https://github.com/goddard-mq/goddard/blob/main/docs/operate/alerts.md#storage
 
       - alert: GoddardGroupHoldsLog
-        expr: max by (job, namespace, cluster, node_id, consumer_group, topic) (goddard_broker_log_hold_ratio) >= 0.5
+        expr: >
+          label_replace(
+            max by (job, namespace, cluster, node_id, consumer_group, topic) (goddard_broker_log_hold_ratio) >= 0.5,
+            "goddard_namespace", "$1", "consumer_group", "(?:%[A-Z]+%[$]?)*([^%]+)%.*")
         for: 2m
         keep_firing_for: 3m
         labels: {severity: warning}
@@ -159,7 +165,10 @@ groups:
           runbook_url: https://github.com/goddard-mq/goddard/blob/main/docs/operate/alerts.md#storage
 
       - alert: GoddardTopicRefused
-        expr: max by (job, namespace, cluster, node_id, topic) (goddard_broker_topic_refused) > 0
+        expr: >
+          label_replace(
+            max by (job, namespace, cluster, node_id, topic) (goddard_broker_topic_refused) > 0,
+            "goddard_namespace", "$1", "topic", "(?:%[A-Z]+%[$]?)*([^%]+)%.*")
         keep_firing_for: 3m
         labels: {severity: critical}
         annotations:
@@ -265,7 +274,10 @@ groups:
           runbook_url: https://github.com/goddard-mq/goddard/blob/main/docs/operate/alerts.md#mirrors
 
       - alert: GoddardConsumerStuck
-        expr: sum by (job, namespace, cluster, node_id, consumer_group, topic, kind) (goddard_broker_stuck_queues) > 0
+        expr: >
+          label_replace(
+            sum by (job, namespace, cluster, node_id, consumer_group, topic, kind) (goddard_broker_stuck_queues) > 0,
+            "goddard_namespace", "$1", "consumer_group", "(?:%[A-Z]+%[$]?)*([^%]+)%.*")
         for: 1m
         keep_firing_for: 3m
         labels: {severity: warning}
@@ -275,7 +287,10 @@ groups:
           runbook_url: https://github.com/goddard-mq/goddard/blob/main/docs/operate/alerts.md#messages
 
       - alert: GoddardGroupMembersDiffer
-        expr: max by (job, namespace, cluster, consumer_group, kind) (goddard_consumer_group_faults{kind=~"unequal_subscriptions|shared_client_id"}) > 0
+        expr: >
+          label_replace(
+            max by (job, namespace, cluster, consumer_group, kind) (goddard_consumer_group_faults{kind=~"unequal_subscriptions|shared_client_id"}) > 0,
+            "goddard_namespace", "$1", "consumer_group", "(?:%[A-Z]+%[$]?)*([^%]+)%.*")
         for: 5m
         keep_firing_for: 3m
         labels: {severity: warning}
@@ -284,7 +299,10 @@ groups:
           runbook_url: https://github.com/goddard-mq/goddard/blob/main/docs/operate/alerts.md#messages
 
       - alert: GoddardQueueWaitsForFilter
-        expr: max by (job, namespace, cluster, consumer_group) (goddard_consumer_group_faults{kind="blocked_by_filters"}) > 0
+        expr: >
+          label_replace(
+            max by (job, namespace, cluster, consumer_group) (goddard_consumer_group_faults{kind="blocked_by_filters"}) > 0,
+            "goddard_namespace", "$1", "consumer_group", "(?:%[A-Z]+%[$]?)*([^%]+)%.*")
         for: 5m
         keep_firing_for: 3m
         labels: {severity: warning}
@@ -294,7 +312,10 @@ groups:
           runbook_url: https://github.com/goddard-mq/goddard/blob/main/docs/operate/alerts.md#messages
 
       - alert: GoddardLaneBlocked
-        expr: max by (job, namespace, cluster, consumer_group) (goddard_consumer_group_faults{kind="blocked_lane"}) > 0
+        expr: >
+          label_replace(
+            max by (job, namespace, cluster, consumer_group) (goddard_consumer_group_faults{kind="blocked_lane"}) > 0,
+            "goddard_namespace", "$1", "consumer_group", "(?:%[A-Z]+%[$]?)*([^%]+)%.*")
         for: 5m
         keep_firing_for: 3m
         labels: {severity: warning}
@@ -304,7 +325,10 @@ groups:
           runbook_url: https://github.com/goddard-mq/goddard/blob/main/docs/operate/alerts.md#messages
 
       - alert: GoddardConsumerLag
-        expr: max by (job, namespace, cluster, consumer_group, topic) (rocketmq_consumer_lag_latency_milliseconds{is_system="false"}) > 600000
+        expr: >
+          label_replace(
+            max by (job, namespace, cluster, consumer_group, topic) (rocketmq_consumer_lag_latency_milliseconds{is_system="false"}) > 600000,
+            "goddard_namespace", "$1", "consumer_group", "(?:%[A-Z]+%[$]?)*([^%]+)%.*")
         for: 5m
         keep_firing_for: 3m
         labels: {severity: warning}
@@ -325,8 +349,10 @@ groups:
       - alert: GoddardMessagesLost
         # The series begins with the first loss, which increase() does not see. A gap in an old series is no beginning.
         expr: >
-          increase(goddard_broker_removed_unconsumed_messages_total[10m]) > 0 or
-          (goddard_broker_removed_unconsumed_messages_total unless last_over_time(goddard_broker_removed_unconsumed_messages_total[1d] offset 10m))
+          label_replace(
+            increase(goddard_broker_removed_unconsumed_messages_total[10m]) > 0 or
+            (goddard_broker_removed_unconsumed_messages_total unless last_over_time(goddard_broker_removed_unconsumed_messages_total[1d] offset 10m)),
+            "goddard_namespace", "$1", "consumer_group", "(?:%[A-Z]+%[$]?)*([^%]+)%.*")
         keep_firing_for: 3m
         labels: {severity: critical}
         annotations:
@@ -335,8 +361,10 @@ groups:
 
       - alert: GoddardDeadLetters
         expr: >
-          increase(rocketmq_send_to_dlq_messages_total[10m]) > 0 or
-          (rocketmq_send_to_dlq_messages_total unless last_over_time(rocketmq_send_to_dlq_messages_total[1d] offset 10m))
+          label_replace(
+            increase(rocketmq_send_to_dlq_messages_total[10m]) > 0 or
+            (rocketmq_send_to_dlq_messages_total unless last_over_time(rocketmq_send_to_dlq_messages_total[1d] offset 10m)),
+            "goddard_namespace", "$1", "consumer_group", "(?:%[A-Z]+%[$]?)*([^%]+)%.*")
         keep_firing_for: 3m
         labels: {severity: warning}
         annotations:

@@ -28,6 +28,22 @@ tests:
           - exp_labels: {severity: warning, job: mq, kind: no_members}
             exp_annotations: {summary: The cluster has the finding no_members, description: "goddard status names the cause, and a command that helps.", runbook_url: "https://github.com/goddard-mq/goddard/blob/main/docs/operate/alerts.md#servers"}
 
+  - name: alerts about the objects of a team name its namespace
+    interval: 1m
+    input_series:
+      - {series: 'goddard_findings{namespace="k8s", goddard_namespace="media", kind="namespace_full", severity="warning"}', values: 1x10}
+      - {series: 'goddard_broker_topic_refused{namespace="k8s", topic="%DLQ%shop%billing"}', values: 1x10}
+      - {series: 'goddard_broker_topic_refused{namespace="k8s", topic="%DLQ%billing"}', values: 1x10}
+      - {series: 'goddard_broker_stuck_queues{namespace="k8s", consumer_group="media%cutters", topic="clips"}', values: 1x10}
+    promql_expr_test:
+      - expr: count by (alertname, namespace, goddard_namespace) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="GoddardNeedsPerson", namespace="k8s", goddard_namespace="media"}', value: 1}
+          - {labels: '{alertname="GoddardTopicRefused", namespace="k8s", goddard_namespace="shop"}', value: 1}
+          - {labels: '{alertname="GoddardTopicRefused", namespace="k8s"}', value: 1}
+          - {labels: '{alertname="GoddardConsumerStuck", namespace="k8s", goddard_namespace="media"}', value: 1}
+
   - name: all servers are down, one of them since before Prometheus started
     interval: 1m
     input_series:
