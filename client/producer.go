@@ -555,7 +555,7 @@ func (p *Producer) sendOnce(
 // attempted is called after each attempt to send to a broker. It reports the attempt's duration and error to the
 // producer's LatencyFaultTolerance, so that later messages avoid a slow or failing broker.
 func (p *Producer) attempted(topic, broker, addr string, took time.Duration, failed *Error) {
-	if failed != nil && failed.Is(protocol.ErrTopicFull) {
+	if failed != nil && (failed.Is(protocol.ErrTopicFull) || failed.Is(protocol.ErrNamespaceFull)) {
 		failed = nil // The broker is healthy, and accepts the messages of other topics.
 	}
 	// The built-in LatencyFaultTolerance avoids a whole broker group after a failure. If the master that has failed is

@@ -65,6 +65,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/hold"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/lost"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/namespaceusage"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/retain"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/scrub"
 	"github.com/goddard-mq/goddard/internal/broker/view/brokermetrics"
@@ -153,6 +154,7 @@ type Broker struct {
 	newQueues    *newqueue.Starter
 	firstGroups  *firstgroup.Rule
 	bindings     *binding.Table
+	budget       *namespaceusage.Budget
 
 	// The following parts connect to name servers, controllers and other brokers.
 	client        *remoting.Client // sends every request that is not a registration, including heartbeats
@@ -271,6 +273,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.createLite,
 		b.connectReaders,
 		b.addClientState,
+		b.createBudget,
 		b.openPurges,
 		b.openHistory,
 		b.createClosingQueues,

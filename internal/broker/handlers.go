@@ -175,6 +175,7 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 			Provenance: b.provenance,
 			Faults: &faults.Finder{
 				Bindings:     b.bindings,
+				Budget:       b.budget,
 				Holds:        b.holds,
 				Limits:       b.losses.keeper,
 				Role:         b.role,

@@ -13,7 +13,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/quota"
 	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/broker/replica/isolation"
+	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/state/binding"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/namespaceusage"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/sleep"
@@ -33,6 +35,27 @@ func (b *Broker) newNamespaceEdge() *namespace.Edge {
 // createBindings creates the table that binds topics to namespaces while these are off.
 func (b *Broker) createBindings(context.Context, *Deps) error {
 	b.bindings = binding.New(binding.Deps{State: b.state, Learnt: b.learnt, Topics: b.topics, Mode: b.NamespaceMode})
+	return nil
+}
+
+// createBudget creates the parts that measure the namespaces, and limit their stored bytes.
+func (b *Broker) createBudget(_ context.Context, d *Deps) error {
+	meter := namespaceusage.NewMeter(namespaceusage.Sources{
+		Store:        b.store,
+		Topics:       b.topics,
+		Retries:      b.retries,
+		Tiers:        b.tier,
+		Delay:        b.delay,
+		Timers:       b.timers,
+		Transactions: b.transactions,
+		Stats:        b.stats,
+	})
+	b.budget = &namespaceusage.Budget{Meter: meter, Limits: b.limits, Peers: b.peers(d)}
+	b.state.Add(state.Component{
+		Name:          "limits of stored bytes",
+		Run:           b.budget.Run,
+		QueuesRemoved: func(topics []string) { b.budget.Removed(topics...) },
+	})
 	return nil
 }
 
@@ -101,11 +124,20 @@ func (b *Broker) checkQuota(c *quota.Change) error {
 	case c.Kind == quota.Group && c.Messages != nil && *c.Messages > 0:
 		return b.members.CheckUncoordinated(c.Name, "a quota")
 	case c.Kind == quota.Namespace:
-		if err := b.requireFinished(dataformat.V11); err != nil {
+		if err := b.requireFinishedForMetadata(dataformat.V11); err != nil {
 			return protocol.Errorf(protocol.IllegalOperation, "cannot set the quota of a namespace: %v", err)
 		}
 	}
 	return nil
+}
+
+// requireFinishedForMetadata is requireFinished for a change of the metadata. A slave with metadata of its own learns late that
+// the upgrade is finished. It accepts the change, because tools send it to the masters first.
+func (b *Broker) requireFinishedForMetadata(format int) error {
+	if !b.role.IsMaster() && !b.limits.Store.Shared() {
+		return nil
+	}
+	return b.requireFinished(format)
 }
 
 // requireFinished returns an error unless the upgrade to a data format is finished. A master also raises its format.

@@ -232,6 +232,7 @@ func (b *Broker) openPurges(_ context.Context, d *Deps) (err error) {
 		Retries: b.retries,
 		Pop:     b.pop,
 		Readers: b.readers,
+		Budget:  b.budget,
 	})
 	return err
 }

@@ -56,6 +56,7 @@ func (b *Broker) metricSources() *brokermetrics.Sources {
 		Lite:         b.lite,
 		Sender:       b.sender,
 		Windows:      b.windows,
+		Budget:       b.budget,
 		Scrubber:     b.scrubber,
 		Role:         b.role,
 		View:         b.view,

@@ -17,7 +17,7 @@ import (
 
 // adminRoutes returns the routes for the requests of administration tools and of slaves.
 func (b *Broker) adminRoutes(h *handlers) []router.Route {
-	namespaces := admin.NamespaceHandler{Limits: b.limits, RequireFinished: b.requireFinished}
+	namespaces := admin.NamespaceHandler{Limits: b.limits, RequireFinished: b.requireFinishedForMetadata}
 	sizes := &admin.SizeHandler{Stats: h.stats, Tiers: b.tier, Timed: timedsize.New(b.store)}
 	routes := []router.Route{
 		{
@@ -344,6 +344,13 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 			Access: router.Internal.On(router.Cluster),
 			Handle: replicas.SegmentsHandler{Segments: b.tier.Segments}.MakeRoom,
 			Pool:   b.pools.Backup,
+		},
+		{
+			Code:   protocol.GetNamespaceUsage,
+			Name:   "namespace usage",
+			Access: router.Get.On(router.Topic),
+			Handle: admin.UsageHandler{Meter: b.budget.Meter}.Usage,
+			Pool:   b.pools.Stats,
 		},
 		{
 			Code:   protocol.GetTopicSize,

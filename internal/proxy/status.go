@@ -59,6 +59,7 @@ var vagueRemarks = []struct {
 }{
 	{protocol.ErrNoRecall, pb.Code_FORBIDDEN, "start the broker with recallMessageEnable=true"},
 	{protocol.ErrNoPropertyFilter, pb.Code_ILLEGAL_FILTER_EXPRESSION, "start the broker with enablePropertyFilter=true"},
+	{protocol.ErrNamespaceFull, pb.Code_FORBIDDEN, "until then, a retry does not help"},
 	{protocol.ErrDecided, pb.Code_PRECONDITION_FAILED, "a decision cannot be changed"},
 }
 

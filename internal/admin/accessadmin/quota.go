@@ -88,7 +88,7 @@ func ChangeQuota(ctx context.Context, a *admin.Conn, t admin.Target, c quota.Cha
 			if failure.Done = append(failure.Done, b.String()); len(result.Quotas) == 0 {
 				result = one
 			}
-		case len(failure.Done) == 0 && (userrequest.IsRefusal(err) || admin.IsCode(err, protocol.ServiceNotAvailable)):
+		case len(failure.Done) == 0 && (userrequest.IsRefusal(err) || protocol.HasCode(err, protocol.ServiceNotAvailable, protocol.IllegalOperation)):
 			return result, fmt.Errorf("%s: %w", b, err)
 		default:
 			failure.Failed, failure.Errs = append(failure.Failed, b.String()), append(failure.Errs, explainQuotas(err))

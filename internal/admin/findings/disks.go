@@ -57,6 +57,25 @@ func (f *Facts) sharedDisks() (disks []disk) {
 	return disks
 }
 
+// Room returns how many more bytes the cluster can store, counting one replica, until its first disk reaches the critical
+// level. It assumes that all broker groups grow alike. The result is false if no broker reports the size of its disk.
+func (f *Facts) Room() (bytes float64, known bool) {
+	groups := map[string]bool{}
+	for i := range f.Nodes {
+		groups[f.Nodes[i].Name] = true
+	}
+	bytes = math.Inf(1)
+	for _, d := range f.sharedDisks() {
+		n := d.brokers[0]
+		if size := n.Number(protocol.DiskSizeKey); size > 0 {
+			_, critical := diskLevels(n)
+			room := max(n.Number(protocol.DiskFreeKey)-(1-critical)*size, 0)
+			bytes = min(bytes, room*float64(len(groups))/float64(len(d.brokers)))
+		}
+	}
+	return bytes, !math.IsInf(bytes, 1)
+}
+
 func (d disk) owner() *protocol.Phrase {
 	if len(d.brokers) > 1 {
 		return protocol.Say("server %s", d.server)

@@ -90,22 +90,24 @@ type Scope string
 
 // These are the scopes.
 const (
-	OfCluster Scope = "cluster"
-	OfServer  Scope = "server" // one server, or those of a cluster together
-	OfBroker  Scope = "broker"
-	OfTopic   Scope = "topic"
-	OfGroup   Scope = "group"
+	OfCluster   Scope = "cluster"
+	OfServer    Scope = "server" // one server, or those of a cluster together
+	OfBroker    Scope = "broker"
+	OfTopic     Scope = "topic"
+	OfGroup     Scope = "group"
+	OfNamespace Scope = "namespace"
 )
 
 // Finding is one thing that is wrong.
 type Finding struct {
-	Kind     Kind      `json:"kind" doc:"what is wrong, such as no_members; the on-call page of the manual lists all kinds"`
-	Severity Severity  `json:"severity" enum:"error|warning|notice" doc:"urgency of the finding; a notice needs no person now"`
-	Scope    Scope     `json:"scope" enum:"cluster|server|broker|topic|group" doc:"type of the subject"`
-	Subject  string    `json:"subject" doc:"name or address of what is affected"`
-	Since    time.Time `json:"since,omitzero" doc:"time at which the finding began; absent if that is not known"`
-	Cause    string    `json:"cause" doc:"description of the finding for people"`
-	Command  string    `json:"command" doc:"command that shows more, or that ends the finding"`
+	Kind      Kind      `json:"kind" doc:"what is wrong, such as no_members; the on-call page of the manual lists all kinds"`
+	Severity  Severity  `json:"severity" enum:"error|warning|notice" doc:"urgency of the finding; a notice needs no person now"`
+	Scope     Scope     `json:"scope" enum:"cluster|server|broker|topic|group|namespace" doc:"type of the subject"`
+	Subject   string    `json:"subject" doc:"name or address of what is affected"`
+	Namespace string    `json:"namespace,omitempty" doc:"namespace of the subject; absent if it has none"`
+	Since     time.Time `json:"since,omitzero" doc:"time at which the finding began; absent if that is not known"`
+	Cause     string    `json:"cause" doc:"description of the finding for people"`
+	Command   string    `json:"command" doc:"command that shows more, or that ends the finding"`
 
 	// phrase is the origin of Cause. It is nil in a finding from a history.
 	phrase *protocol.Phrase
@@ -135,9 +137,20 @@ func (f Finding) IsOutage() bool {
 	return f.Scope == OfServer && f.Kind != ServerImpaired && f.Kind != LinkBroken
 }
 
-// In reports whether a finding is about a topic or group of a namespace. Each finding is in the namespace "".
+// owner returns the namespace of the subject, or "". A history from version 1.5 lacks the field Namespace.
+func (f *Finding) owner() string {
+	switch f.Scope {
+	case OfNamespace:
+		return f.Subject
+	case OfTopic, OfGroup:
+		return namespace.OfName(f.Subject)
+	}
+	return ""
+}
+
+// In reports whether a finding is about a namespace, or its topics or groups. Each finding is in the namespace "".
 func (f Finding) In(name string) bool {
-	return name == "" || ((f.Scope == OfGroup || f.Scope == OfTopic) && namespace.Contains(name, f.Subject))
+	return name == "" || f.owner() == name
 }
 
 // sortWorstFirst sorts by severity. The kinds keep the order in which they first appear, and each is sorted by subject.

@@ -26,6 +26,7 @@ type judgement struct {
 // add adds a finding. The caller may complete it before the next call.
 func (j *judgement) add(kind Kind, severity Severity, scope Scope, subject, command string, cause *protocol.Phrase) *Finding {
 	f := Finding{Kind: kind, Severity: severity, Scope: scope, Subject: subject, Command: "goddard " + command}
+	f.Namespace = f.owner()
 	f.describe(cause)
 	j.list = append(j.list, f)
 	return &j.list[len(j.list)-1]

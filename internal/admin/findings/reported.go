@@ -26,6 +26,8 @@ func (j *judgement) reportedFaults() {
 					ofDisk[fault.Kind] = true
 				case protocol.AboutTopic:
 					j.addFault(n, fault, OfTopic, fault.Topic, titleOf(n.Node))
+				case protocol.AboutNamespace:
+					j.addFault(n, fault, OfNamespace, fault.Namespace, titleOf(n.Node))
 				case protocol.AboutBrokerGroup:
 					j.addFault(n, fault, OfCluster, n.Name, titleOf(n.Node))
 				default: // This includes the scopes of later releases.

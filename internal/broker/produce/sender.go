@@ -96,6 +96,8 @@ type Deps struct {
 	DeadLetter   func() // called for each message that goes to a dead-letter topic
 	// TopicRefusal returns an error if the unread messages of a topic fill the disk. It does not block.
 	TopicRefusal func(topic string) error
+	// NamespaceRefusal returns the response for a topic whose namespace has reached its limit of stored bytes. It does not block.
+	NamespaceRefusal func(topic string) error
 	// MaySee reports whether the refusal of a user's send to a topic may name a hold. It does not block.
 	MaySee func(user, topic string, h *protocol.LogHold) bool
 }

@@ -8,16 +8,19 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// admitTopic refuses a new message for a topic whose unread messages fill the disk. s.topic is the topic that the client
-// has named, so this includes delayed, timed and half messages, and those of lite topics. It also includes a dead
-// letter that is resent to the topic, which any client could imitate. The retry topic of its group accepts it.
+// admitTopic refuses a new message for a topic whose unread messages fill the disk, or whose namespace is full. s.topic is
+// the topic that the client has named, so this includes delayed, timed and half messages, and those of lite topics. It also
+// includes a dead letter that is resent to the topic, which any client could imitate. The retry topic of its group accepts it.
 //
 // What the broker appends for messages that it has accepted earlier, such as commits and due timers, does not pass here.
 func (h *Sender) admitTopic(s *sending) error {
 	name := s.topic.TopicName
-	err := h.d.TopicRefusal(name)
-	if err == nil || redelivery.HoldsCopies(name) || s.cancels() {
+	overLimit, err := h.d.NamespaceRefusal(name), h.d.TopicRefusal(name)
+	if (overLimit == nil && err == nil) || redelivery.HoldsCopies(name) || s.cancels() {
 		return nil
+	}
+	if overLimit != nil {
+		return overLimit
 	}
 	return &protocol.Error{Code: protocol.ServiceNotAvailable, Remark: h.nameHolds(err.Error(), err, s.req.User, name)}
 }

@@ -23,10 +23,10 @@ import (
 func NewNamespace() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "namespace",
-		Short:   "List namespaces, and limit their retention, topics and queues",
+		Short:   "Show what namespaces use, and limit it",
 		Example: "  goddard namespace limit test --retention 7d --topics 50 --queues 400\n  goddard namespace list",
 	}
-	cmd.AddCommand(newNamespaceList(), newNamespaceLimit())
+	cmd.AddCommand(newNamespaceList(), newNamespaceDescribe(), newNamespaceLimit())
 	return cmd
 }
 
@@ -35,15 +35,17 @@ func newNamespaceList() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List the namespaces with their usage and limits",
-		Long: "List the namespaces that have topics or limits. RETENTION is the longest that a topic sets. A user\n" +
-			"who is confined to a namespace needs --namespace.",
+		Long: "List the namespaces that have topics or limits. RETENTION is the longest that a topic sets. STORED\n" +
+			"is uncompressed, and counts one replica. The rates are those of the last minute. A user who is\n" +
+			"confined to a namespace needs --namespace.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a, done, err := f.Open()
 			if err != nil {
 				return err
 			}
 			defer done()
-			list, err := accessadmin.Namespaces(cmd.Context(), a, f.Target, command.NamespaceOf(cmd))
+			list, partial, err := accessadmin.MeasuredNamespaces(cmd.Context(), a, f.Target, protocol.UsageHeader{Namespace: command.NamespaceOf(cmd)})
+			warnOfUsage(cmd, list, partial)
 			if err == nil && len(list) == 0 {
 				render.ReportNone(cmd, f.Output.Value, "namespaces")
 			}
@@ -87,7 +89,9 @@ func newNamespaceLimit() *cobra.Command {
 				return err
 			}
 			defer done()
-			list, err := accessadmin.LimitNamespace(cmd.Context(), a, f.Target, change)
+			changed, err := accessadmin.LimitNamespace(cmd.Context(), a, f.Target, change)
+			list, partial, _ := accessadmin.Measure(cmd.Context(), a, f.Target, changed, protocol.UsageHeader{}) // The limits are set even so.
+			warnOfUsage(cmd, list, partial)
 			return errors.Join(f.Explain(err), printNamespaces(cmd, f.Output.Value, list))
 		},
 	}
@@ -100,12 +104,13 @@ func newNamespaceLimit() *cobra.Command {
 	return cmd
 }
 
-func printNamespaces(cmd *cobra.Command, format string, list []protocol.NamespaceUsage) error {
+func printNamespaces(cmd *cobra.Command, format string, list []accessadmin.MeasuredNamespace) error {
 	rows := render.Table{
-		Head: []string{"NAMESPACE", "TOPICS", "MAX TOPICS", "QUEUES", "MAX QUEUES", "RETENTION", "MAX RETENTION", "MAX STORED"},
+		Head: []string{"NAMESPACE", "TOPICS", "MAX TOPICS", "QUEUES", "MAX QUEUES", "RETENTION", "MAX RETENTION", "STORED", "MAX STORED"},
 	}
+	rows.Head = append(rows.Head, trafficHead...)
 	for _, n := range list {
-		if accessadmin.AboveLimits(n) {
+		if accessadmin.AboveLimits(n.NamespaceUsage) {
 			cmd.PrintErrf("goddard: namespace %s is above a limit, and stays so until you change its topics\n", n.Name)
 		}
 		if format == "json" {
@@ -114,8 +119,14 @@ func printNamespaces(cmd *cobra.Command, format string, list []protocol.Namespac
 			}
 			continue
 		}
-		rows.Add(n.Name, countCell(n.Used.Topics), countCell(n.Limits.Topics), countCell(n.Used.Queues),
-			countCell(n.Limits.Queues), hoursCell(n.Used.RetentionHours), hoursCell(n.Limits.RetentionHours), bytesCell(n.Limits.StoredBytes))
+		cells := []string{
+			n.Name,
+			countCell(n.Used.Topics), countCell(n.Limits.Topics),
+			countCell(n.Used.Queues), countCell(n.Limits.Queues),
+			hoursCell(n.Used.RetentionHours), hoursCell(n.Limits.RetentionHours),
+			bytesCell(n.Used.StoredBytes), bytesCell(n.Limits.StoredBytes),
+		}
+		rows.Add(append(cells, trafficCells(n.Usage)...)...)
 	}
 	return rows.Print(cmd.OutOrStdout())
 }

@@ -116,6 +116,8 @@ func StatusOf(err error) int {
 		return http.StatusConflict
 	case errors.Is(err, protocol.ErrQuota):
 		return http.StatusTooManyRequests
+	case errors.Is(err, protocol.ErrNamespaceFull):
+		return http.StatusInsufficientStorage
 	case errors.Is(err, admin.ErrUnknownName):
 		return http.StatusNotFound
 	case errors.Is(err, admin.ErrInvalid):

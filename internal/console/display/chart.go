@@ -16,7 +16,7 @@ import (
 // Chart shows series over time. Values have the unit.
 type Chart struct {
 	Title  string    `json:"title" doc:"title of the chart"`
-	Unit   Unit      `json:"unit" enum:"/s|messages|ms|%|s" doc:"unit of the values; /s means messages per second, and s means seconds"`
+	Unit   Unit      `json:"unit" enum:"/s|messages|ms|%|s|B|B/s" doc:"unit of the values; /s means messages per second, s means seconds, and B means bytes"`
 	Start  time.Time `json:"start" doc:"time of the first value"`
 	Step   int64     `json:"stepSeconds" doc:"time between two values, in seconds"`
 	Series []Series  `json:"series" doc:"lines of the chart"`
@@ -53,11 +53,13 @@ type Series struct {
 type Unit string
 
 const (
-	PerSecond Unit = "/s"
-	Messages  Unit = "messages"
-	Millis    Unit = "ms"
-	Percent   Unit = "%"
-	Seconds   Unit = "s"
+	PerSecond      Unit = "/s"
+	Messages       Unit = "messages"
+	Millis         Unit = "ms"
+	Percent        Unit = "%"
+	Seconds        Unit = "s"
+	Bytes          Unit = "B"
+	BytesPerSecond Unit = "B/s"
 )
 
 // Point is a value of a series, NaN if there is none.

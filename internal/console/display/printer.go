@@ -16,6 +16,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/goddard-mq/goddard/internal/admin/safety"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -163,6 +164,10 @@ func (p *Printer) Amount(u Unit, v float64) string {
 			return strconv.FormatFloat(v, 'g', 2, 64) + " ms"
 		}
 		return Short(v) + " ms"
+	case Bytes:
+		return textvalue.FormatBytes(int64(v))
+	case BytesPerSecond:
+		return textvalue.FormatBytes(int64(v)) + "/s"
 	case Percent:
 		return strconv.FormatFloat(v, 'f', 0, 64) + " %"
 	case Seconds:

@@ -130,6 +130,7 @@ func Operations() []*api.Operation {
 		api.Operate("GET /access/{name}/check", account.Manager, "check whether a user may do something", accessops.ExplainRight),
 		api.Operate("GET /activity", account.Manager, "show the activity of a user", accessops.ShowActivity).
 			ShownBy("activity").WithSearch().Strictly(),
+		api.Operate("GET /namespaces/{name}", account.Viewer, "show the usage of a namespace", accessops.ShowNamespace).ShownBy("namespace"),
 		api.Operate("GET /namespaces", account.Viewer, "list namespaces", accessops.ListNamespaces).ShownBy("namespaces"),
 		api.Operate("PUT /namespace-limits", account.Manager, "limit a namespace", accessops.LimitNamespace),
 		api.Operate("GET /quotas", account.Viewer, "list quotas", accessops.ListQuotas).ShownBy("quotas"),

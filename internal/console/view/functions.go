@@ -28,6 +28,7 @@ func functions(p *display.Printer) template.FuncMap {
 		"asset":     AssetPath,
 		"bar":       display.Bar,
 		"bytes":     func(n any) string { return textvalue.FormatBytes(whole(n)) },
+		"byteRate":  func(perSecond float64) string { return p.Amount(display.BytesPerSecond, perSecond) },
 		"chart":     p.Figure,
 		"clock":     p.Clock,
 		"code":      code,

@@ -50,6 +50,8 @@ type Snapshot struct {
 	// GroupsAt is when the groups, topics and dead letters were read. It is before At if a round has reused them.
 	GroupsAt   time.Time
 	Incomplete bool // the reading at GroupsAt failed in part, or ran out of time
+
+	usage map[string]protocol.Usage // by namespace; nil unless this round has measured it
 }
 
 // Refusals are the messages that a broker refuses.

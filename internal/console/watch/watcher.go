@@ -312,6 +312,7 @@ func (w *ClusterWatch) Ask(ctx context.Context, a *admin.Conn, name string, inte
 	}
 	w.delays(ctx, a, s)
 	w.deadLetters(ctx, a, s)
+	w.readUsage(ctx, a, s)
 	checks, checksErr := groupadmin.CheckGroups(ctx, a, target, "") // only Goddard's brokers know it
 	s.setChecks(checks, checksErr)
 	s.Drained, _ = clusteradmin.Drained(ctx, a, target)
@@ -609,6 +610,7 @@ func (w *ClusterWatch) Store(h *History, s *Snapshot) {
 	if s.GroupsAt.Before(s.At) || s.Incomplete && len(s.Groups) == 0 {
 		return // this round has not measured the groups and topics
 	}
+	s.storeUsage(add)
 	total := int64(0)
 	for name, g := range s.Groups {
 		if naming.IsSystemGroup(name) {

@@ -34,6 +34,10 @@ function amountText(value, unit, digits) {
     const [size, name] = [[86400, "day"], [3600, "hour"], [60, "minute"]].find(([size]) => value >= size) ?? [1, "second"];
     return number(value / size, { style: "unit", unit: name, unitDisplay: "narrow" });
   }
+  if (unit.startsWith("B")) {
+    const power = Math.min(Math.floor(Math.log2(Math.max(value, 1)) / 10), 5);
+    return `${number(value / 1024 ** power)} ${["", "Ki", "Mi", "Gi", "Ti", "Pi"][power]}${unit}`;
+  }
   return number(value, value >= 10000 ? { notation: "compact" } : {}) + { "/s": "/s", "ms": " ms", "%": " %", "messages": "" }[unit];
 }
 
@@ -47,6 +51,7 @@ function tickText(time, distance) {
 // stepsOf returns the allowed distances between the labels of the values, or undefined for any round number.
 function stepsOf(unit) {
   if (unit === "s") return [1, 2, 5, 10, 30, 60, 120, 300, 600, 1800, 3600, 7200, 21600, ...[0.5, 1, 2, 5, 10, 50, 500].map(days => days * 86400)];
+  if (unit.startsWith("B")) return Array.from({ length: 60 }, (_, power) => 2 ** power);
   if (unit === "messages") return Array.from({ length: 16 }, (_, power) => [1, 2, 5].map(n => n * 10 ** power)).flat();
   return undefined;
 }
@@ -56,7 +61,7 @@ function axesOf(box, unit) {
   const grid = { stroke: () => getComputedStyle(box).borderTopColor, width: 1 };
   const common = { stroke: () => colourOf(box), font: `11.5px ${getComputedStyle(box).fontFamily}`, ticks: { show: false } };
   const times = { ...common, size: 26, space: 70, grid: { show: false }, values: (_u, all, _axis, _space, distance) => all.map(t => tickText(t, distance)) };
-  const amounts = { ...common, size: 58, space: 34, grid, values: (_u, all) => all.map(value => amountText(value, unit, 3)) };
+  const amounts = { ...common, size: unit.startsWith("B") ? 76 : 58, space: 34, grid, values: (_u, all) => all.map(value => amountText(value, unit, 3)) };
   if (stepsOf(unit)) amounts.incrs = stepsOf(unit);
   return [times, amounts];
 }
@@ -67,7 +72,7 @@ function draw(box) {
   const step = data.stepSeconds, count = data.series[0].values.length;
   const since = Date.parse(data.start) / 1000, until = since + count * step;
   const keys = small ? [box] : all(".key", box.parentElement);
-  const least = data.unit === "messages" || data.unit === "s" ? 2 : 0;
+  const least = data.unit === "messages" || data.unit === "s" || data.unit.startsWith("B") ? 2 : 0;
   const plot = new uPlot({
     width: box.clientWidth,
     height: box.clientHeight,

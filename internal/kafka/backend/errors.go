@@ -46,7 +46,7 @@ func CodeOf(err error, unavailable *kerr.Error) *kerr.Error {
 		return kerr.InvalidTopicException
 	case errors.Is(err, numbering.ErrUpgrade):
 		return unavailable
-	case errors.Is(err, protocol.ErrMirror):
+	case errors.Is(err, protocol.ErrMirror), errors.Is(err, protocol.ErrNamespaceFull):
 		return kerr.PolicyViolation
 	case protocol.HasCode(err, protocol.MessageIllegal):
 		return kerr.InvalidRecord

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/admin/diagnosis"
 	"github.com/goddard-mq/goddard/internal/admin/findings"
@@ -140,13 +141,15 @@ func (s *Service) findings(x *remoting.Exchange, q findings.Query) ([]byte, erro
 	return json.Marshal(r)
 }
 
-// maySee reports whether a finding is about a group or a topic that a caller may use.
+// maySee reports whether a finding is about a group, a topic or a namespace that a caller may use.
 func maySee(guard *auth.Guard, caller auth.Caller, f findings.Finding) bool {
 	switch f.Scope {
 	case findings.OfGroup:
 		return guard.May(caller, auth.Get|auth.Sub, auth.Group, f.Subject)
 	case findings.OfTopic:
 		return guard.May(caller, auth.Get|auth.Pub|auth.Sub, auth.Topic, f.Subject)
+	case findings.OfNamespace:
+		return guard.May(caller, auth.Get, auth.Topic, namespace.Prefix(f.Subject))
 	}
 	return false
 }

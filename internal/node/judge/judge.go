@@ -141,23 +141,23 @@ func (j *Judge) Report(q findings.Query) findings.Report {
 
 var findingsDesc = prometheus.NewDesc("goddard_findings",
 	"Findings that 'goddard status' lists. Only the server that judges has them, and it always has the kind not_checked. "+
-		"The severities error and warning need a person.",
-	[]string{"kind", "severity"}, nil)
+		"The severities error and warning need a person. goddard_namespace is that of the subject, if it has one.",
+	[]string{"kind", "severity", "goddard_namespace"}, nil)
 
 // Describe implements prometheus.Collector.
 func (*Judge) Describe(to chan<- *prometheus.Desc) { to <- findingsDesc }
 
 // Collect implements prometheus.Collector.
 func (j *Judge) Collect(to chan<- prometheus.Metric) {
-	counts := map[[2]string]float64{}
+	counts := map[[3]string]float64{}
 	list := j.state.Load().list
 	if list != nil { // These series tell a healthy cluster from one in which nobody judges.
 		for _, severity := range findings.Severities {
-			counts[[2]string{string(findings.NotChecked), string(severity)}] = 0
+			counts[[3]string{string(findings.NotChecked), string(severity)}] = 0
 		}
 	}
 	for _, f := range list {
-		counts[[2]string{string(f.Kind), string(f.Severity)}]++
+		counts[[3]string{string(f.Kind), string(f.Severity), f.Namespace}]++
 	}
 	for labels, n := range counts {
 		to <- prometheus.MustNewConstMetric(findingsDesc, prometheus.GaugeValue, n, labels[:]...)

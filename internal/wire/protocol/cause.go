@@ -53,6 +53,7 @@ const (
 	ErrQuota            Cause = QuotaRemark
 	ErrNoMemory         Cause = budget.Refusal
 	ErrTopicFull        Cause = "unread messages of this topic fill the disk" // the broker still accepts other topics
+	ErrNamespaceFull    Cause = "has reached its limit of stored bytes"       // all broker groups refuse its sends
 	ErrDeliversToAll    Cause = "has deliver.to=all, so its members cannot share queues"
 	ErrOtherNamespace   Cause = "belongs to another namespace"
 	ErrTimerDelivered   Cause = "the message is already delivered or is being delivered"

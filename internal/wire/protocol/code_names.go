@@ -210,6 +210,7 @@ var requestNames = map[int32]string{
 	SetQueueNumbers:                      "SET_QUEUE_NUMBERS",
 	TrimQueue:                            "TRIM_QUEUE",
 	PurgeTopic:                           "PURGE_TOPIC",
+	GetNamespaceUsage:                    "GET_NAMESPACE_USAGE",
 	GetTopicSize:                         "GET_TOPIC_SIZE",
 	GetTopicContents:                     "GET_TOPIC_CONTENTS",
 	GetMirrorStatus:                      "GET_MIRROR_STATUS",

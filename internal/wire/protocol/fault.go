@@ -12,10 +12,11 @@ type RuntimeInfo struct {
 
 // Fault is something wrong that a broker has found by itself. Tools show it as a finding, and need not know its kind.
 type Fault struct {
-	Kind     string     `json:"kind"`
-	Severity Severity   `json:"severity"`
-	Scope    FaultScope `json:"scope"`
-	Topic    string     `json:"topic,omitempty"` // is set in the scope AboutTopic
+	Kind      string     `json:"kind"`
+	Severity  Severity   `json:"severity"`
+	Scope     FaultScope `json:"scope"`
+	Topic     string     `json:"topic,omitempty"`     // is set in the scope AboutTopic
+	Namespace string     `json:"namespace,omitempty"` // is set in the scope AboutNamespace
 	// Cause describes the fault for people. TheReporter and TheCommand may be among its arguments.
 	Cause *Phrase `json:"cause"`
 	// Command has the arguments of the goddard command that shows more, or that ends the fault. It may contain TheReporter.
@@ -55,4 +56,5 @@ const (
 	AboutBrokerGroup FaultScope = "brokerGroup" // The finding lasts through a change of the master.
 	AboutDisk        FaultScope = "disk"        // The brokers of a server share one finding.
 	AboutTopic       FaultScope = "topic"
+	AboutNamespace   FaultScope = "namespace"
 )

@@ -6,10 +6,14 @@
 package console_test
 
 import (
+	"encoding/base64"
+	"net/http"
+	"net/url"
 	"strings"
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/testcluster/testoidc"
+	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 )
 
 func TestSignOnIntoALimitedNamespace(t *testing.T) {
@@ -23,6 +27,7 @@ func TestSignOnIntoALimitedNamespace(t *testing.T) {
 	browser, _ := r.signOn(p, "/", claims)
 	browser.expect("POST /api/v1/topics", `{"name":"orders","queues":1}`, 200, "test%orders")
 	browser.expect("GET /namespaces", "", 200, "/ 7d")
+	browser.expect("GET /namespaces/test", "", 200, `href="/topics/test%25orders"`)
 	for _, v := range []visitor{browser, {r, "Authorization", "Bearer " + p.Token(claims)}} {
 		v.expect("POST /api/v1/topics/orders/messages", `{"body":"m"}`, 200, "")
 		v.expect("POST /api/v1/topics", `{"name":"more","queues":1}`, 400, "the limit is 1")
@@ -33,6 +38,29 @@ func TestSignOnIntoALimitedNamespace(t *testing.T) {
 		v.expect("POST /api/v1/dead-letters/g/resend", `{"toTopic":true}`, 403, "no permission")
 		if text := v.expect("GET /api/v1/namespaces", "", 200, `"test"`).Body.String(); strings.Contains(text, "prod") {
 			t.Errorf("namespaces: %s", text)
+		}
+	}
+}
+
+func TestConfinedUserSeesOnlyItsOwnUsage(t *testing.T) {
+	t.Parallel()
+	r, _ := startConfined(t)
+	for _, topic := range []string{"test%orders", "prod%salaries"} {
+		r.must("POST", "/topics", map[string]any{"name": topic, "queues": 1}, nil)
+		r.must("POST", "/topics/"+url.PathEscape(topic)+"/messages", map[string]any{"body": strings.Repeat("x", 1000)}, nil)
+	}
+	r.must("PUT", "/namespace-limits", map[string]any{"name": "test", "storedBytes": 1000}, nil)
+	eve := visitor{r, "Authorization", "Basic " + base64.StdEncoding.EncodeToString([]byte("eve:"+confinedPassword))}
+	testrun.Eventually(t, "the namespace is refused", func() bool {
+		status, text := r.callAs("eve", confinedPassword, "POST", "/topics/orders/messages", map[string]any{"body": "m"}, nil)
+		return status == http.StatusInsufficientStorage && strings.Contains(text, "has reached its limit of stored bytes")
+	})
+	eve.expect("POST /api/v1/topics/orders/messages/batch", `{"messages":[{"body":"m"}]}`, 200, "has reached its limit of stored bytes")
+	eve.expect("GET /api/v1/namespaces/prod", "", 403, "confined")
+	eve.expect("GET /api/v1/status", "", 200, `"namespace":"test"`)
+	for path, want := range map[string]string{"/api/v1/namespaces": `"full":true`, "/api/v1/namespaces/test": `"name":"test%orders"`} {
+		if text := eve.expect("GET "+path, "", 200, want).Body.String(); strings.Contains(text, "prod") {
+			t.Errorf("%s: %s", path, text)
 		}
 	}
 }

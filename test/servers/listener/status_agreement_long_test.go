@@ -133,7 +133,7 @@ func (o *outage) compareHistory(c cause) {
 	if code != 0 || !slices.ContainsFunc(history, lasts) {
 		o.t.Errorf("the history is %+v, with exit code %d", history, code)
 	}
-	series := fmt.Sprintf("goddard_findings.kind=%q,severity=%q} [1-9]", c.kind, c.severity)
+	series := fmt.Sprintf("goddard_findings.goddard_namespace=[^,]*,kind=%q,severity=%q} [1-9]", c.kind, c.severity)
 	if !slices.ContainsFunc(o.Servers, func(s *server) bool { return regexp.MustCompile(series).MatchString(o.metricsOf(s)) }) {
 		o.t.Errorf("no server has the metric %s", series)
 	}

@@ -99,6 +99,12 @@ var causes = []cause{
 			o.connect(balancer).want(ok, request(protocol.SendMessageV2, "a=shop b=orders c=TBW102 d=1 e=0 f=0 g=1 h=0 nsd=true ns="+name, "m"))
 		}
 	}},
+	{"namespace_full", findings.Error, "a namespace has reached its limit", "", func(o *outage) {
+		o.single()
+		o.run("topic create media%clips -q 1")
+		o.run("produce media%clips m")
+		o.run("namespace limit media --stored-bytes 10")
+	}},
 	{"unasked_transactions", findings.Warning, "the producer of a transaction has crashed", "", func(o *outage) {
 		o.single()
 		o.connect(balancer).want(ok, undecidedSend())

@@ -188,7 +188,7 @@ func testSlowMessageIsProgress(t *testing.T) {
 	if list, code := o.status(""); code != 0 || len(list) > 0 {
 		t.Errorf("exit code %d, %+v", code, list)
 	}
-	if metrics := o.metricsOf(o.Servers[0]); !strings.Contains(metrics, `goddard_findings{kind="not_checked",severity="error"} 0`) {
+	if metrics := o.metricsOf(o.Servers[0]); !strings.Contains(metrics, `goddard_findings{goddard_namespace="",kind="not_checked",severity="error"} 0`) {
 		t.Error("the metric does not show that the server judges")
 	}
 }

@@ -76,10 +76,12 @@ type Index struct {
 	log    timerLog
 	wheel  wheel
 	check  timerfile.Checkpoint
-	last   int64           // physical offset of the last entry
-	late   map[int64]int64 // by slot, the lowest physical offset of its entries whose own due time may be earlier
-	began  int64           // due time of the last message whose delivery began, ms
-	counts map[int32]int64 // pending messages by topic; nil until the first call of Counts
+	last   int64               // physical offset of the last entry
+	late   map[int64]int64     // by slot, the lowest physical offset of its entries whose own due time may be earlier
+	began  int64               // due time of the last message whose delivery began, ms
+	counts map[int32]int64     // pending messages by topic; nil until the first call of Counts
+	sizes  map[int32]topicSize // is valid while counts is not nil
+	since  map[int32]int64     // has the physical offsets below which sizes leaves out the entries of a topic
 }
 
 // Add adds a message. Messages must be added in the order of their queue, with Slot and Due as their records say. Add sets
@@ -194,6 +196,7 @@ func (x *Index) count(e *Entry, by int64) {
 	if x.counts == nil {
 		return
 	}
+	x.countSize(e, by)
 	if e.Delete {
 		by = -by
 	}
@@ -396,8 +399,18 @@ func (x *Index) FirstPhysical() int64 {
 func (x *Index) Counts() map[int32]int64 {
 	x.mu.Lock()
 	defer x.mu.Unlock()
+	x.recountLocked()
+	counts := maps.Clone(x.counts)
+	// A cancellation may be in a later slot than its message, and a Java broker also stores those of unknown messages.
+	maps.DeleteFunc(counts, func(_ int32, n int64) bool { return n <= 0 })
+	return counts
+}
+
+// recountLocked reads the timer log if the counts are not known.
+func (x *Index) recountLocked() {
 	if x.counts == nil && x.log.flush() == nil {
 		x.counts = make(map[int32]int64)
+		x.sizes = make(map[int32]topicSize)
 		_, err := x.log.scan(min(x.wheel.firstUnit(), x.log.end), x.log.end, func(u *timerfile.Unit) {
 			if s, ok := x.wheel.get(u.Slot); ok && u.Position >= s.First {
 				x.count(&u.Entry, 1)
@@ -407,10 +420,6 @@ func (x *Index) Counts() map[int32]int64 {
 			x.cfg.Logger.Warn("cannot count timed messages", "err", err)
 		}
 	}
-	counts := maps.Clone(x.counts)
-	// A cancellation may be in a later slot than its message, and a Java broker also stores those of unknown messages.
-	maps.DeleteFunc(counts, func(_ int32, n int64) bool { return n <= 0 })
-	return counts
 }
 
 // Close writes the last saved state to the disk and closes the files.

@@ -212,6 +212,15 @@ func (m *Manager) Topics() map[string]int {
 	return counts
 }
 
+// EachSize calls use for the half message of each pending transaction that has been read. use must not block.
+func (m *Manager) EachSize(use func(topic string, physicalOffset, bytes int64)) {
+	m.pending.each(func(h *half) {
+		if h.about != nil {
+			use(h.about.topic, h.physicalOffset, int64(h.size))
+		}
+	})
+}
+
 // saveInterval is the time between two writes of the state.
 const saveInterval = 5 * time.Second
 

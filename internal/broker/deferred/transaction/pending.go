@@ -55,6 +55,7 @@ type half struct {
 	duplicates []redelivery.Reply // of requests for the same decision, which get the same response
 
 	checks    int32       // how often a producer was asked
+	size      int32       // of the record; 0 until it was read
 	lastCheck int64       // ms; 0: never
 	unknown   bool        // a producer answered that it does not know the outcome yet
 	about     *about      // nil until the record was read
@@ -203,6 +204,7 @@ func (p *pending) describeLocked(h *half, m *Half) {
 	}
 	p.setAboutLocked(h, shared)
 	h.storeTime = m.First.StoreTimestamp
+	h.size = m.Record.Size
 }
 
 // begin starts to end a transaction. started is true if the caller must store the decision and call finish. Otherwise, if err is nil,

@@ -88,6 +88,7 @@ func requestRights() map[int32]router.Rights {
 		protocol.CancelTimer, protocol.DeliverTimer, protocol.QueryCorrectionOffset, protocol.QueryConsumeQueue, protocol.GetParentTopicInfo)
 	set(router.Rights{Find: needNamespace, Note: "on all topics of the namespace"}, protocol.ListNamespaces)
 	set(router.Rights{Topic: topic, Or: auth.Delete}, protocol.PlanPurge)
+	set(router.Rights{Find: needNamespace, Note: "on all topics of the namespace"}, protocol.GetNamespaceUsage)
 	set(router.Rights{Topic: topic, Or: auth.Pub | auth.Sub}, protocol.GetTopicConfig)
 	set(router.Rights{
 		Topic: topic,

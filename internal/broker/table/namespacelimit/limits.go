@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
@@ -75,6 +76,14 @@ func (l *Limiter) limitsWith(name string, proposed map[string]protocol.Namespace
 		StoredBytes:    cmp.Or(own.StoredBytes, defaults.StoredBytes),
 		Topics:         cmp.Or(own.Topics, defaults.Topics),
 	}
+}
+
+// MaxStored returns the limit on the stored bytes of a namespace, or 0 if it has none.
+func (l *Limiter) MaxStored(name string) int64 { return l.limitsOf(name).StoredBytes }
+
+// LimitsStored reports whether any namespace has a limit on its stored bytes.
+func (l *Limiter) LimitsStored() bool {
+	return slices.ContainsFunc(l.Store.List(metadata.NamespaceLimits), func(e metadata.Entry) bool { return l.entry(e.Key).StoredBytes > 0 })
 }
 
 // Change stores new limits, and blocks until they are durable. For invalid input, the error is a *protocol.Error.

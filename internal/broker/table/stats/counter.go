@@ -15,6 +15,7 @@ type counter struct {
 	value, times atomic.Int64
 	// Guarded by Set.mu.
 	minute, hour, day window
+	taken             int64 // is the value at the last call of Set.TakeTraffic
 }
 
 func (c *counter) add(n int64) { c.addMany(n, 1) }

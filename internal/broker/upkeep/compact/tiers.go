@@ -150,6 +150,14 @@ func (t Tiers) OffsetByTime(ctx context.Context, topic string, queueID int32, ms
 	return first, err
 }
 
+// CompactedBytes returns the size of the messages of a queue that compaction keeps outside the log.
+func (t Tiers) CompactedBytes(topic string, queueID int32) (bytes int64) {
+	if q := t.Compactor.get(store.QueueName{Topic: topic, QueueID: queueID}); q != nil {
+		_, bytes = q.size()
+	}
+	return bytes
+}
+
 // SizeOf is like tier.Tier.SizeOf.
 func (t Tiers) SizeOf(topic string, queueIDs []int32) protocol.TopicSize {
 	size := t.Tier.SizeOf(topic, queueIDs)

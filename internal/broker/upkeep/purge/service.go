@@ -9,6 +9,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/table/retry"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/namespaceusage"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/events"
@@ -25,6 +26,7 @@ type Deps struct {
 	Retries *retry.Owners
 	Pop     *pop.Service
 	Readers *readers.List
+	Budget  *namespaceusage.Budget // may be nil
 }
 
 // Service plans and executes purges at a master. Its methods block, and may be called concurrently.
@@ -74,6 +76,9 @@ func (s *Service) Purge(h *protocol.PurgeHeader) error {
 		// Newer messages may now be stored in its place, and the purge must not hide them.
 		return protocol.Errorf(protocol.SystemError, "topic %s was not purged, because the broker no longer has the "+
 			"newest message that was selected, as after a crash: purge the topic again", h.Topic)
+	}
+	if removed > 0 && s.d.Budget != nil {
+		defer s.d.Budget.Removed(h.Topic)
 	}
 	err = s.remove(h.Topic, plan)
 	position := s.d.Store.Purges()[h.Topic].Position

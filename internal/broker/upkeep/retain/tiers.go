@@ -138,6 +138,15 @@ func (t Tiers) OffsetByTime(ctx context.Context, topic string, queueID int32, ms
 	return offset, nil
 }
 
+// BytesOutsideLog returns the uncompressed size of the messages of a queue that have left the log, but not the disk.
+func (t Tiers) BytesOutsideLog(topic string, queueID int32) int64 {
+	bytes := t.CompactedBytes(topic, queueID)
+	if r := t.visible(topic, queueID); !r.empty() {
+		bytes += t.Segments.shelf.bytesIn(r.ID, t.Segments.outsideLog(r))
+	}
+	return bytes
+}
+
 // SizeOf is like tier.Tier.SizeOf.
 func (t Tiers) SizeOf(topic string, queueIDs []int32) protocol.TopicSize {
 	size := t.Tiers.SizeOf(topic, queueIDs)

@@ -25,6 +25,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/table/retry"
 	"github.com/goddard-mq/goddard/internal/broker/table/stats"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/namespaceusage"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/retain"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/scrub"
 	"github.com/goddard-mq/goddard/internal/broker/view/groupcheck"
@@ -119,6 +120,7 @@ func (m *Metrics) RegisterGauges(src *Sources) error {
 		src.replicationMetrics(),
 		src.transactionMetrics(limit),
 		src.dedupMetrics(limit),
+		src.namespaceMetrics(limit),
 		groupFaultMetrics(func() []protocol.GroupFault { return src.Checker.Faults("").Faults }),
 		src.memberMetrics(),
 		gauge("goddard_broker_held_pulls", "Pulls that wait for new messages.", func() float64 {
@@ -196,6 +198,7 @@ type Sources struct {
 	Lite         *lite.Service
 	Sender       *produce.Sender
 	Windows      *dedup.Windows
+	Budget       *namespaceusage.Budget
 	Scrubber     *scrub.Scrubber
 	Role         *role.Role
 	View         *groupview.View

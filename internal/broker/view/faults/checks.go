@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/replica/role"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/namespaceusage"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -20,6 +22,7 @@ var checks = []check{
 	{"space_not_freed", protocol.SeverityError, protocol.AboutDisk, spaceNotFreed},
 	{"few_inodes", protocol.SeverityWarning, protocol.AboutDisk, fewInodes},
 	{"mixed_namespaces", protocol.SeverityWarning, protocol.AboutTopic, mixedNamespaces},
+	{"namespace_full", protocol.SeverityWarning, protocol.AboutNamespace, fullNamespaces},
 	{"unasked_transactions", protocol.SeverityWarning, protocol.AboutBrokerGroup, unaskedTransactions},
 	{"undecided_transactions", protocol.SeverityWarning, protocol.AboutBrokerGroup, undecidedTransactions},
 	{"incomplete_segments", protocol.SeverityWarning, protocol.AboutBroker, incompleteSegments},
@@ -76,6 +79,25 @@ func mixedNamespaces(_ context.Context, b broker) (list []protocol.Fault) {
 		list = append(list, ofTopic(m.Topic, protocol.Say(
 			"The namespaces %s and %s share the messages of topic %s, because %s ignores namespaces. Give each its own topic, or turn namespaces on.",
 			m.Namespaces[0], m.Namespaces[1], m.Topic, protocol.TheReporter)))
+	}
+	return list
+}
+
+// fullNamespaces finds the namespaces at or near their limit of stored bytes. All masters use the same words, so that a
+// namespace has one finding.
+func fullNamespaces(_ context.Context, b broker) (list []protocol.Fault) {
+	large := b.Budget.Large()
+	for _, name := range slices.Sorted(maps.Keys(large)) {
+		limit := textvalue.FormatBytes(large[name].Limit)
+		fault := protocol.Fault{Namespace: name, Command: "namespace describe " + protocol.TopicWord(name)}
+		fault.Cause = protocol.Say("Namespace %s stores more than %d %% of its limit of %s. At the limit, its sends are refused.",
+			name, namespaceusage.WarningPercent, limit)
+		if large[name].Full() {
+			fault.Severity = protocol.SeverityError
+			fault.Cause = protocol.Say("Sends to namespace %s are refused, because it has reached its limit of %s. Purge or delete a topic, or raise the limit.",
+				name, limit)
+		}
+		list = append(list, fault)
 	}
 	return list
 }

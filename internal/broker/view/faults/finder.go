@@ -4,6 +4,7 @@
 package faults
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/goddard-mq/goddard/internal/broker/deferred/transaction"
@@ -11,6 +12,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/state/binding"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/hold"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/lossguard"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/namespaceusage"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/retain"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/tier"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -23,6 +25,7 @@ const maxOfKind = 1000
 // Finder has the parts of a broker that the checks read.
 type Finder struct {
 	Bindings     *binding.Table
+	Budget       *namespaceusage.Budget
 	Holds        *hold.Service
 	Limits       *lossguard.Keeper
 	Role         *role.Role
@@ -38,7 +41,8 @@ type broker struct {
 	info *store.Info
 }
 
-// check finds the faults of one kind. Find adds the kind, the severity and the scope to the results of find.
+// check finds the faults of one kind. Find adds the kind and the scope to the results of find, and the severity
+// unless they have one.
 type check struct {
 	kind     string
 	severity protocol.Severity
@@ -52,7 +56,7 @@ func (f *Finder) Find(ctx context.Context, info *store.Info) (all []protocol.Fau
 		found := c.find(ctx, broker{f, info})
 		for _, fault := range found[:min(len(found), maxOfKind)] {
 			fault.Kind = c.kind
-			fault.Severity = c.severity
+			fault.Severity = cmp.Or(fault.Severity, c.severity)
 			fault.Scope = c.scope
 			all = append(all, fault)
 		}

@@ -17,6 +17,7 @@ import (
 
 type namespaceList struct {
 	Namespaces []namespaceRow `json:"namespaces" doc:"namespaces that have topics or limits, sorted by name"`
+	Trend      *trend         `json:"trend,omitempty" doc:"sum of the trends of these namespaces; absent while the history is too short"`
 }
 
 type namespaceRow struct {
@@ -24,6 +25,9 @@ type namespaceRow struct {
 	Used   namespaceAmounts `json:"used" doc:"what the namespace uses"`
 	Limits namespaceAmounts `json:"limits" doc:"limits that apply, including the default ones; 0 means no limit"`
 	Above  bool             `json:"aboveLimits" doc:"true if the namespace uses more than a limit allows"`
+	Full   bool             `json:"full" doc:"true if the namespace has reached its limit of stored bytes, so that its sends are refused"`
+	Usage  protocol.Usage   `json:"usage" doc:"stored bytes, and the traffic of the last minute"`
+	Trend  *trend           `json:"trend,omitempty" doc:"growth of the stored bytes; absent while the history is too short"`
 }
 
 type namespaceAmounts struct {
@@ -45,26 +49,29 @@ func (a namespaceAmounts) Retention() string {
 }
 
 type namespacesQuery struct {
-	Sort string `json:"sort" enum:"name|topics|queues|retention" doc:"column by which the list is sorted; default: by name"`
+	Sort string `json:"sort" enum:"name|topics|queues|retention|stored|in|out" doc:"column by which the list is sorted; default: by name"`
 	api.Ordering
 }
 
 func ListNamespaces(ctx context.Context, c *api.Call, in *namespacesQuery) (*namespaceList, error) {
 	list := &namespaceList{Namespaces: []namespaceRow{}}
-	all, err := accessadmin.Namespaces(ctx, c.Admin, c.Target, c.Namespace)
+	all, err := measured(ctx, c, c.Namespace, false)
 	if errors.Is(err, accessadmin.ErrNoNamespaceLimits) {
 		c.Warnings = append(c.Warnings, c.Say("Java brokers have no limits of namespaces."))
 		return list, nil
 	}
 	for _, n := range all {
-		row := namespaceRow{n.Name, namespaceAmounts(n.Used), namespaceAmounts(n.Limits), accessadmin.AboveLimits(n)}
-		list.Namespaces = append(list.Namespaces, row)
+		list.Namespaces = append(list.Namespaces, rowOf(c, n))
 	}
+	list.Trend = trendOfAll(c, list.Namespaces)
 	api.Sort(c, list.Namespaces, in.Sort, in.Ordering,
 		api.LowestFirst("name", func(n namespaceRow) string { return n.Name }),
 		api.HighestFirst("topics", func(n namespaceRow) int64 { return n.Used.Topics }),
 		api.HighestFirst("queues", func(n namespaceRow) int64 { return n.Used.Queues }),
 		api.HighestFirst("retention", func(n namespaceRow) int64 { return n.Used.RetentionHours }),
+		api.HighestFirst("stored", func(n namespaceRow) int64 { return n.Usage.StoredBytes }),
+		api.HighestFirst("in", func(n namespaceRow) float64 { return n.Usage.BytesIn }),
+		api.HighestFirst("out", func(n namespaceRow) float64 { return n.Usage.BytesOut }),
 	)
 	return list, err
 }

@@ -145,6 +145,10 @@ func unitOf(name string) display.Unit {
 		return display.Percent
 	case watch.SeriesAge:
 		return display.Seconds
+	case watch.SeriesStored:
+		return display.Bytes
+	case watch.SeriesBytesIn, watch.SeriesBytesOut:
+		return display.BytesPerSecond
 	}
 	return display.PerSecond
 }

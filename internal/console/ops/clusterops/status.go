@@ -123,6 +123,8 @@ func problemOf(c *api.Call, f findings.Finding) api.Problem {
 		}
 	case f.Scope == findings.OfTopic:
 		p.Path = "/topics/" + subject
+	case f.Scope == findings.OfNamespace:
+		p.Path = "/namespaces/" + subject
 	case f.Scope == findings.OfBroker:
 		p.Path = "/brokers/" + subject
 	case f.Scope == findings.OfServer:

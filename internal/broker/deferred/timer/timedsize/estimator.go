@@ -37,7 +37,7 @@ func (e *Estimator) Bytes(topic string) int64 {
 		e.bytes = map[string]int64{}
 		for _, system := range []string{protocol.TopicWheelTimer, protocol.TopicSchedule} {
 			for _, id := range e.store.QueueIDs(system) {
-				e.sampleLocked(system, id)
+				Sample(e.store, system, id, 0, func(topic string, _, bytes int64) { e.bytes[topic] += bytes })
 			}
 		}
 		e.at = time.Now()
@@ -45,19 +45,21 @@ func (e *Estimator) Bytes(topic string) int64 {
 	return e.bytes[topic]
 }
 
-// sampleLocked divides a queue into equal parts, and lets one record stand for each part.
-func (e *Estimator) sampleLocked(system string, id int32) {
-	first, end := e.store.QueueRange(system, id)
+// Sample divides the queue of a system topic into equal parts, beginning at a queue offset, and lets one record stand for
+// each part. It calls use with the real topic and the position of that record, and with the size of the part.
+func Sample(st *store.Store, system string, id int32, begin int64, use func(topic string, physicalOffset, bytes int64)) {
+	first, end := st.QueueRange(system, id)
+	first = max(first, begin)
 	parts := min(end-first, samples)
 	var buffer []byte
 	for i := range parts {
 		from, to := first+(end-first)*i/parts, first+(end-first)*(i+1)/parts
-		for _, entry := range e.store.Entries(system, id, from+i%(to-from), 1) { // not at a fixed stride: topics may take turns
+		for _, entry := range st.Entries(system, id, from+i%(to-from), 1) { // not at a fixed stride: topics may take turns
 			var r message.Record
 			var err error
-			if buffer, err = e.store.ReadProperties(buffer, entry.PhysicalOffset, &r); err == nil {
+			if buffer, err = st.ReadProperties(buffer, entry.PhysicalOffset, &r); err == nil && !entry.Filler() {
 				topic, _ := message.FindProperty(r.Properties, message.PropRealTopic)
-				e.bytes[string(topic)] += (to - from) * int64(entry.Size)
+				use(string(topic), entry.PhysicalOffset, (to-from)*int64(entry.Size))
 			}
 		}
 	}
