@@ -175,8 +175,15 @@ func syntaxFault(err error, file []byte) Faults {
 	text = aliasPattern.ReplaceAllString(text, "unknown anchor: if a value begins with *, put it in quotes")
 	number := 0
 	for content := range bytes.Lines(file) {
-		if number++; (number == max(line, 1) || number == line+1) && bytes.HasPrefix(bytes.TrimLeft(content, " "), []byte("\t")) {
+		number++
+		near := number >= line-1 && number <= line+1
+		switch start := string(bytes.TrimLeft(content, " ")); {
+		case near && number >= line && strings.HasPrefix(start, "\t"):
 			return Faults{{number, "not valid YAML: the line is indented with a tab: use spaces"}}
+		case near && strings.Contains(start, "\u00a0"):
+			return Faults{{number, "not valid YAML: the line has a no-break space: use an ordinary one"}}
+		case strings.HasPrefix(start, "```"), strings.HasPrefix(start, "//"):
+			return Faults{{number, "not valid YAML: remove this line, or begin it with # to make it a comment"}}
 		}
 	}
 	return Faults{{line, "not valid YAML here or just below: " + config.Excerpt(text)}}

@@ -18,6 +18,9 @@ import (
 func TestMistakesInATeamsFile(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
+		"```yaml\nnamespace: media\n```":                 "line 1: not valid YAML: remove this line",
+		"// The team\n{\n\"namespace\": \"media\"}":      "line 1: not valid YAML: remove this line",
+		"namespace:\n  name:\u00a0media\n  topics: 1":    "line 2: not valid YAML: the line has a no-break space",
 		"namespace: shop":                                "this is the file of namespace media",
 		"namespaces: [{name: shop, topics: 1}]":          "this is the file of namespace media",
 		"namespaces: [{name: '*', topics: 1}]":           "this is the file of namespace media",
