@@ -111,16 +111,3 @@ func (g *Guard) FindKey(user, id string) (index int, dates Key) {
 	}
 	return s.index, Key{Created: a.Keys[s.index].Created, Expires: a.Keys[s.index].Expires}
 }
-
-// AdministeredBy returns the namespace in which a confined user has the role admin, or "". g may be nil.
-func (g *Guard) AdministeredBy(user string) string {
-	if g == nil {
-		return ""
-	}
-	if a := g.rules.Load().accounts.get([]byte(user)); a != nil && !a.Disabled {
-		if name, role := a.Confinement(); role == Admin {
-			return name
-		}
-	}
-	return ""
-}

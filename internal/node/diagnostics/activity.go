@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/goddard-mq/goddard/internal/access/activity"
+	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/admin/diagnosis"
@@ -19,13 +20,11 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-const readActivity = "read the activity of users"
-
 // serverActivity serves GET_SERVER_ACTIVITY. Only administrators get rows. But a name server that runs alone knows neither
 // activity nor administrators, and must be able to say so.
 func (s *Service) serverActivity(x *remoting.Exchange, q activity.Query) ([]byte, error) {
 	if s.d.HasBrokers || len(s.d.Gate.Guard.Activity().Answer(activity.Query{LastUse: true}).Rows) > 0 {
-		if err := s.d.Gate.Check(s.d.Gate.Caller(x), router.Manage.On(router.Cluster), readActivity); err != nil {
+		if err := s.d.Gate.Check(s.d.Gate.Caller(x), router.Manage.On(router.Cluster), "read the activity of users"); err != nil {
 			return nil, err
 		}
 	}
@@ -34,17 +33,18 @@ func (s *Service) serverActivity(x *remoting.Exchange, q activity.Query) ([]byte
 
 // clusterActivity serves GET_CLUSTER_ACTIVITY, for administrators of the cluster or of a namespace. It adds up all servers.
 func (s *Service) clusterActivity(x *remoting.Exchange, q diagnosis.ActivityQuery) ([]byte, error) {
-	caller := s.d.Gate.Caller(x)
-	if team := s.d.Gate.Guard.AdministeredBy(caller.User); team != "" && !caller.HasKey {
-		q.Namespace = team
-	} else if err := s.d.Gate.Check(caller, router.Manage.On(router.Cluster), readActivity); err != nil {
-		return nil, err
-	}
 	switch {
 	case s.d.Gate.Guard == nil:
 		return nil, protocol.Errorf(protocol.InvalidParameter, "%s", protocol.ErrAccessOff)
 	case q.User == "" && !q.LastUse:
 		return nil, protocol.Errorf(protocol.InvalidParameter, "the request must name a user")
+	}
+	delegate, err := s.d.Gate.Guard.Delegate(auth.Caller(s.d.Gate.Caller(x)))
+	if err != nil {
+		return nil, err
+	}
+	if delegate != nil {
+		q.Namespace, _ = delegate.Confinement()
 	}
 	found, err := s.gather(x.Context(), diagnosis.Query{Cluster: q.Cluster})
 	if err != nil {

@@ -75,8 +75,8 @@ func New(d Deps) *Service {
 	// it must check the caller's rights itself. That check needs the list of users, which a process without brokers may
 	// not have.
 	if d.HasBrokers {
-		activity := route(protocol.GetClusterActivity, "cluster activity", router.Known.On(router.Cluster), 2, s.clusterActivity)
-		activity.Rights.Note = "the role admin, in the cluster or in a namespace"
+		activity := route(protocol.GetClusterActivity, "cluster activity", manage, 2, s.clusterActivity)
+		activity.Rights.Delegated = true
 		s.routes = append(s.routes,
 			route(protocol.GetFindings, "findings", router.Known.On(router.Cluster), 1, s.findings),
 			route(protocol.GetClusterEvents, "cluster events", read, 2, s.clusterEvents),

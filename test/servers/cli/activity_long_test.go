@@ -120,6 +120,7 @@ func TestTeamSeesOnlyItsActivity(t *testing.T) {
 
 	g.expect(cutter, "user activity cutter", false, "admin")
 	g.wantActivity(boss, "admin", nil)
+	g.expect(boss, "user list", true, "from 127.0.0.1")
 	g.do("user delete cutter --yes")
 	g.wantActivity(boss, "cutter", map[string]int64{"ended send media%clips": 1})
 	g.wantActivity(g.admin, "cutter", map[string]int64{"ended send media%clips": 1, "ended send orders": 1})

@@ -27,6 +27,7 @@ var (
 	// withoutSecrets need the role admin, but change nothing and return no secret.
 	withoutSecrets = []int32{
 		protocol.AuthGetACL, protocol.AuthListACL, protocol.ExplainAccess, protocol.ListRefusals, protocol.ReadAuditLog,
+		protocol.GetClusterActivity,
 	}
 	// ofDirectory change users. The directory reports those that succeed, because it knows what they mean.
 	ofDirectory = []int32{

@@ -69,7 +69,8 @@ func onlyReads(r router.Route) bool {
 	case protocol.QueryMessage, protocol.QueryAllTopics, protocol.ViewMessageByID, protocol.QueryConsumerOffset, protocol.GetMaxOffset, protocol.GetMinOffset,
 		protocol.SearchOffsetByTimestamp, protocol.GetEarliestMsgStoreTime, protocol.GetConsumerListByGroup, protocol.UnregisterClient,
 		protocol.AuthGetUser, protocol.AuthListUser, protocol.AuthGetACL, protocol.AuthListACL, protocol.ListUsers, protocol.ExplainAccess, protocol.ListRefusals,
-		protocol.FindCopies, protocol.SearchMessages, protocol.ReadAuditLog, protocol.GetDiagnostics, protocol.GetServerDiagnostics:
+		protocol.FindCopies, protocol.SearchMessages, protocol.ReadAuditLog, protocol.GetDiagnostics, protocol.GetServerDiagnostics,
+		protocol.GetClusterActivity:
 		return true
 	case protocol.StartScrub: // Its repairs change nothing that clients see.
 		return true

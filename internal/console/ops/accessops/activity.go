@@ -5,6 +5,8 @@ package accessops
 
 import (
 	"context"
+	"errors"
+	"net/http"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/activity"
@@ -50,6 +52,9 @@ func ShowActivity(ctx context.Context, c *api.Call, in *activityQuery) (*activit
 	}
 	q := activity.Query{User: in.User, From: in.Since, Until: in.Until, Hourly: in.Hourly}
 	r, err := diagnosis.Activity(ctx, c.Admin, c.Target, diagnosis.ActivityQuery{Query: q, Namespace: c.User.Namespace})
+	if errors.Is(err, diagnosis.ErrNoActivity) {
+		return nil, apierror.Refused(http.StatusConflict, "These servers record no activity: they run RocketMQ or Goddard 1.5.")
+	}
 	if err != nil {
 		return nil, explainAccess(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/access/activity"
 	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/groupcause"
@@ -118,6 +119,7 @@ func (p *GroupPage) addBlocked(ctx context.Context, c *api.Call, b *groupcause.B
 		if m, err := messageops.MessageAt(ctx, c, b.Topic, row.Message.Place); err == nil {
 			row.Message, row.Key = messageops.RowOf(m), m.OrderKey()
 			row.Unreadable = false
+			c.Did(activity.Read, b.Topic, 1)
 		}
 	}
 	p.Blocked = append(p.Blocked, row)
