@@ -99,7 +99,7 @@ func (c *cluster) queueFor(r *topicRoute, m *outgoing, failed []string) (broker 
 		broker, id, ok = r.queueOfKey(m.key)
 	case r.dedup != nil:
 		home := c.homes.Of(r.dedup, r.dedup.Identity(m.id, m.keys), time.Now())
-		if broker, id, ok = r.queueAt(func(g *brokerGroup) bool { return g.name == home }, r.next); !ok && home != "" {
+		if broker, id, ok = r.queueAt(func(g *brokerGroup) bool { return g.name == home }, r.turns.next); !ok && home != "" {
 			return "", 0, fmt.Errorf("%w: broker group %s, which has the deduplication window for this message, has no master", remoting.ErrNotSent, home)
 		}
 	default:

@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"math/rand/v2"
 	"slices"
-	"sync/atomic"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
@@ -20,9 +19,9 @@ import (
 type topicRoute struct {
 	groups  []brokerGroup // sorted by name
 	brokers []protocol.BrokerData
-	turn    atomic.Uint32 // of the next message that may go to any queue
-	first   int32         // is protocol.TopicRouteData.FirstQueues
-	dedup   *route.Route  // the same route, if the topic has a deduplication window
+	turns   queueTurns
+	first   int32        // is protocol.TopicRouteData.FirstQueues
+	dedup   *route.Route // the same route, if the topic has a deduplication window
 }
 
 // brokerGroup is the part of a topic on one master and its slaves.
@@ -36,7 +35,7 @@ type brokerGroup struct {
 func newTopicRoute(data *protocol.TopicRouteData, remoteAt func(name, addr string) *remote) *topicRoute {
 	data.LimitQueues()
 	r := &topicRoute{brokers: data.BrokerDatas, first: data.FirstQueues()}
-	r.turn.Store(rand.Uint32())
+	r.turns.turn = rand.Uint32()
 	slices.SortFunc(r.brokers, func(a, b protocol.BrokerData) int { return cmp.Compare(a.BrokerName, b.BrokerName) })
 	for _, b := range r.brokers {
 		g := brokerGroup{name: b.BrokerName, master: remoteAt(b.BrokerName, b.Master())}
@@ -102,16 +101,13 @@ func (r *topicRoute) queueAt(usable func(*brokerGroup) bool, choose func(queues 
 
 func everyGroup(*brokerGroup) bool { return true }
 
-// next returns the indexes of so many queues in turn.
-func (r *topicRoute) next(queues int32) int32 { return int32(r.turn.Add(1) % uint32(queues)) }
-
 // nextQueue returns the writable queues in turn. If possible, it leaves out groups that are closed or lack a master, and those in failed.
 func (r *topicRoute) nextQueue(failed []string) (broker string, id int32, ok bool) {
 	takesSends := func(g *brokerGroup) bool { return g.master != nil && !g.closed && !slices.Contains(failed, g.name) }
-	if broker, id, ok = r.queueAt(takesSends, r.next); ok {
+	if broker, id, ok = r.queueAt(takesSends, r.turns.next); ok {
 		return broker, id, true
 	}
-	return r.queueAt(everyGroup, r.next)
+	return r.queueAt(everyGroup, r.turns.next)
 }
 
 // queueOfKey returns the queue for a message group or a lite topic. A group without a master keeps its keys, and so their order.
