@@ -102,6 +102,7 @@ func TestMovesKeepWhatGroupsHave(t *testing.T) {
 		"topic create listed -q 1", "mqadmin updateOrderConf -m put -t listed -v broker-a:1;broker-b:1",
 		"topic create once -q 1 --dedup-window 1h --dedup-by key", "produce once first --keys order-17",
 		"topic create twice -q 1", "topic update twice --dedup-window 1h",
+		"topic create urgent -q 1", "topic update urgent -a message.type=PRIORITY",
 		"group create billing --retry-max 5", "config set fileReservedTime=720",
 		"produce plain consumed --count 4", "consume plain --group billing --from beginning --max 4", "produce plain unread --count 4",
 		"produce plain later --delay 24h --queue broker-b:0",
@@ -124,6 +125,7 @@ func TestMovesKeepWhatGroupsHave(t *testing.T) {
 		t.Fatal(err)
 	}
 	left := map[string]string{"fifo": clusteradmin.LeftOrdered, "lite": clusteradmin.LeftOrdered, "listed": clusteradmin.LeftOrdered, "once": clusteradmin.LeftDedup, "twice": clusteradmin.LeftDedup}
+	left["urgent"] = clusteradmin.LeftPriority
 	if !slices.Equal(plan.ExpandedTopics, []string{"archive", "plain"}) || !maps.Equal(plan.LeftTopics, left) {
 		t.Errorf("plan: %+v", plan)
 	}

@@ -79,6 +79,7 @@ const keysWouldMove = ": its keys would go to other queues"
 const (
 	LeftOrdered  = string(attr.KeysOrdered) + keysWouldMove // likewise for each attr.KeyDependence
 	LeftDedup    = "deduplicated: a repeated message could reach another group"
+	LeftPriority = "prioritized: priorities hold only within a group"
 	LeftNumbered = "numbered: Kafka's clients would see more partitions"
 	LeftPartial  = "not on all groups"
 	LeftByUser   = "kept by request"
@@ -213,6 +214,8 @@ func whyLeft(ctx context.Context, a *admin.Conn, cfg *protocol.TopicConfig, orde
 		return LeftDedup, nil
 	case why != attr.KeysMayMove:
 		return string(why) + keysWouldMove, nil
+	case topicadmin.HasPriorities(cfg):
+		return LeftPriority, nil
 	default:
 		return "", err
 	}
@@ -229,7 +232,7 @@ func KeyedTopicsAt(ctx context.Context, a *admin.Conn, b admin.Broker) (keyed []
 		return nil, err
 	}
 	for _, name := range admin.SortedKeys(tables[0]) {
-		if why, _ := whyLeft(ctx, a, tables[0][name], order); why != "" && why != LeftNumbered { // other brokers of the topic need not respond
+		if why, _ := whyLeft(ctx, a, tables[0][name], order); why != "" && why != LeftNumbered && why != LeftPriority { // other brokers of the topic need not respond
 			keyed = append(keyed, name)
 		}
 	}

@@ -70,8 +70,12 @@ func PlanExpand(ctx context.Context, a *admin.Conn, t admin.Target, topic string
 		return nil, nil, admin.Invalid("topic %s is %s, and stays on one broker group so that it can grow: "+
 			"give it a multiple of its %d queues with --queues, or name a further group with --broker", topic, why, highest)
 	}
-	stays := ordered || (template != nil && protocol.DedupOf(template.Attributes).On())
+	prioritized := template != nil && topicadmin.HasPriorities(template)
+	stays := ordered || prioritized || (template != nil && protocol.DedupOf(template.Attributes).On())
 	switch {
+	case prioritized && len(configs) < len(masters) && len(unfinished) == 0 && t.IsWhole() && (queues == 0 || t.TopicGroups != 0):
+		return nil, nil, admin.Invalid("topic %s stays on its broker groups, because priorities hold only within a group: "+
+			"give it more priorities with --queues, or name a further group with --broker", topic)
 	case stays && t.TopicGroups != 0:
 		return nil, nil, admin.Invalid("topic %s stays on its broker groups, because of its order or its deduplication window: "+
 			"name a further group with --broker", topic)

@@ -25,12 +25,21 @@ func IsOrdered(cfg *protocol.TopicConfig) bool {
 	return cfg.Order || cfg.Attributes["message.type"] == "FIFO" || cfg.Attributes["+message.type"] == "FIFO"
 }
 
-// belongsOnOneGroup reports whether a topic would lose a guarantee on further broker groups. An ordered topic could not
-// grow in order. With a deduplication window, Java producers would repeat a send at another group. The attributes may
-// be changes.
-func belongsOnOneGroup(cfg *protocol.TopicConfig) bool {
+// HasPriorities reports whether a topic has the type PRIORITY. Its attributes may be changes.
+func HasPriorities(cfg *protocol.TopicConfig) bool {
+	return cfg.Attributes["message.type"] == "PRIORITY" || cfg.Attributes["+message.type"] == "PRIORITY"
+}
+
+func hasWindow(cfg *protocol.TopicConfig) bool {
 	window, _ := protocol.ParseDedupWindow(cfg.Attributes[protocol.AttrDedupWindow]) // A stored one is valid.
-	return window > 0 || setsWindow(cfg.Attributes) || IsOrdered(cfg)
+	return window > 0 || setsWindow(cfg.Attributes)
+}
+
+// belongsOnOneGroup reports whether a topic would lose a guarantee on further broker groups. An ordered topic could not
+// grow in order. With a deduplication window, Java producers would repeat a send at another group. Priorities hold
+// only within a group. The attributes may be changes.
+func belongsOnOneGroup(cfg *protocol.TopicConfig) bool {
+	return hasWindow(cfg) || IsOrdered(cfg) || HasPriorities(cfg)
 }
 
 // GroupCount returns how many broker groups a topic gets at most. asked is the number that the user wants, or 0. usual
@@ -39,6 +48,9 @@ func GroupCount(cfg *protocol.TopicConfig, asked, usual int) (int, error) {
 	switch one := belongsOnOneGroup(cfg); {
 	case asked < 0:
 		return 0, admin.Invalid("topic %s: %d broker groups: want at least 1", cfg.TopicName, asked)
+	case HasPriorities(cfg) && asked > 1:
+		return 0, admin.Invalid("topic %s gets one broker group, because priorities hold only within a group: "+
+			"leave out the number of groups", cfg.TopicName)
 	case one && asked > 1:
 		return 0, admin.Invalid("topic %s gets one broker group, because it is ordered or has a deduplication window: "+
 			"leave out the number of groups", cfg.TopicName)
@@ -52,7 +64,7 @@ func GroupCount(cfg *protocol.TopicConfig, asked, usual int) (int, error) {
 
 // isPlacedByName reports whether only its name decides about the broker group of a new topic. That is so for a topic
 // with a deduplication window, unless it is ordered: two attempts at the same time must never give it two groups.
-func isPlacedByName(cfg *protocol.TopicConfig) bool { return belongsOnOneGroup(cfg) && !IsOrdered(cfg) }
+func isPlacedByName(cfg *protocol.TopicConfig) bool { return hasWindow(cfg) && !IsOrdered(cfg) }
 
 // ChooseGroups is like topicplace.Groups.Choose, but see isPlacedByName.
 func ChooseGroups(groups topicplace.Groups, cfg *protocol.TopicConfig, count int, present []string) []string {
