@@ -11,6 +11,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/pop"
 	"github.com/goddard-mq/goddard/internal/broker/consume/pop/poptrace"
+	"github.com/goddard-mq/goddard/internal/broker/consume/workers"
 	"github.com/goddard-mq/goddard/internal/broker/produce"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
@@ -25,7 +26,8 @@ func (b *Broker) Pop() *pop.Service { return b.pop }
 // openPop opens the service for POP consumers.
 func (b *Broker) openPop(_ context.Context, d *Deps) error {
 	now, filters := d.Clock.Now, b.newReadFilters()
-	ip := b.cfg.Load().Identity.IP
+	id := &b.cfg.Load().Identity
+	ip := id.IP
 	s, err := pop.Open(pop.Deps{
 		Core:          b.core(),
 		FS:            d.FS,
@@ -37,6 +39,7 @@ func (b *Broker) openPop(_ context.Context, d *Deps) error {
 		NewQueues:     b.newQueues,
 		First:         b.firstGroups,
 		Broadcast:     b.broadcasts,
+		Homes:         &workers.Homes{Cluster: id.Cluster, Broker: id.Name, NameServers: b.nameServers, Client: b.client},
 		Traces:        b.newPopTraces(),
 		StoresHolders: func() bool { return b.format.Require(dataformat.Full) == nil },
 

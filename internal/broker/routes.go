@@ -147,6 +147,7 @@ func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 			Handle: pops.Ack,
 			Pool:   b.pools.Pull,
 		},
+		{Code: protocol.ClaimCredit, Name: "claim credit", Access: router.Internal.On(router.Cluster), Handle: b.pop.Homes().ServeClaim},
 		{Code: protocol.BatchAckMessage, Name: "batch ack", Access: popAccess, Handle: pops.BatchAck, Pool: b.pools.Pull},
 		{
 			Code:   protocol.ChangeMessageInvisibleTime,

@@ -3,7 +3,7 @@
 
 package proxy
 
-// How a receive names its member to the brokers, for paused members and for groups with deliver.to=all.
+// How a receive names its member to the brokers.
 
 import (
 	"time"
@@ -13,7 +13,6 @@ import (
 
 // identify records what the requests of a receive have to say about its client.
 func (s *service) identify(r *receiving, group *protocol.SubscriptionGroupConfig) error {
-	r.alone = group.DeliversToAll() || group.Pauses(r.from.id, r.from.addr.String())
 	if !group.DeliversToAll() {
 		return nil
 	}

@@ -38,8 +38,8 @@ type receiving struct {
 	until       time.Time // end of the wait for messages
 	renewing    *session  // nil: the client sets invisible times itself
 
-	alone bool      // the client does not wait for the same messages as the other members of its group
-	since time.Time // see session.firstReceives; zero in other groups
+	lookout *lookout  // nil unless the client is a simple consumer with further topics
+	since   time.Time // see session.firstReceives; zero in other groups
 }
 
 var errNoMessage = &refusal{pb.Code_MESSAGE_NOT_FOUND, "no new message"}
@@ -167,6 +167,9 @@ func (s *service) checkReceive(ctx context.Context, req *pb.ReceiveMessageReques
 			return nil, refuse(pb.Code_TOO_MANY_REQUESTS, "the client has %d messages in flight: acknowledge some first", n)
 		}
 	}
+	if !req.AutoRenew && !r.lite {
+		r.lookout = s.sessions.lookoutOf(from.id, req.Group.Name)
+	}
 	return r, nil
 }
 
@@ -215,7 +218,7 @@ func (s *service) take(ctx context.Context, r *receiving, memory *metered.Fetch)
 		return nil, err
 	}
 	// A push consumer has a receive in progress for each broker group. A simple consumer has only one.
-	if r.broker == "" || r.renewing == nil && len(route.groups) > 1 {
+	if r.broker == "" || r.lookout != nil || r.renewing == nil && len(route.groups) > 1 {
 		return s.takeAnywhere(ctx, r, memory)
 	}
 	// If this machine loses power, a pop that waits at another server takes messages that nobody gets until their

@@ -11,6 +11,7 @@ package proxy
 import (
 	"cmp"
 	"context"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -45,6 +46,7 @@ func (s *service) takeAnywhere(call context.Context, r *receiving, result *meter
 	defer timer.Stop()
 	var awaited *source // of the pop in progress; nil: there is none, or it has stalled
 	need := 0           // bytes to reserve before the next pop
+	lookFrom := v.began.Add(r.lookout.delay())
 	for first := true; ; first = false {
 		if awaited == nil {
 			if !time.Now().Before(r.until) && !first && need == 0 {
@@ -82,12 +84,18 @@ func (s *service) takeAnywhere(call context.Context, r *receiving, result *meter
 			}
 		}
 		changed := w.changed
+		var elsewhere <-chan struct{}
 		if awaited != nil {
 			changed = nil // for a receive that is free
+		} else if wait := time.Until(lookFrom); wait > 0 {
+			timer.Reset(min(wait, time.Until(r.until), refreshAfter))
+		} else {
+			elsewhere = s.lookOut(r)
 		}
 		select {
 		case o := <-outcomes:
 			if len(o.taken) > 0 {
+				r.lookout.received()
 				*result = *o.memory
 				return o.taken, nil
 			}
@@ -105,6 +113,9 @@ func (s *service) takeAnywhere(call context.Context, r *receiving, result *meter
 				awaited = nil
 			}
 		case <-changed:
+		case <-elsewhere:
+			r.lookout.turned()
+			return nil, cmp.Or[error](w.failure(v.began), errNoMessage)
 		case <-ctx.Done():
 			return nil, errNoMessage
 		}
@@ -159,18 +170,26 @@ func (s *service) popFrom(receive context.Context, r *receiving, memory *metered
 	}
 }
 
-// startNotification implements notifier.
-func (s *service) startNotification(w *watch, from *source, longPoll bool, minDuration time.Duration) {
-	req := protocol.NotificationHeader{ConsumerGroup: w.group, Topic: w.topic, QueueID: protocol.AnyQueue, Order: w.ordered, LiteClient: w.liteClient}
-	if w.member.id != "" {
-		req.MemberFields, req.ClientAddr = s.memberFields(w.member.id, w.firstReceive), w.member.addr.String()
+// notification asks a master whether it has messages for a client.
+func (s *service) notification(ctx context.Context, k *watchKey, master *remote, longPoll bool) (*remoting.Command, error) {
+	req := protocol.NotificationHeader{
+		ConsumerGroup: k.group, Topic: k.topic, QueueID: protocol.AnyQueue, Order: k.ordered, ExpType: k.expType, Exp: k.exp,
+		MemberFields: s.memberFields(k.member, k.firstReceive), ClientAddr: netip.AddrPortFrom(k.host, 0).String(),
+	}
+	if k.lite {
+		req.LiteClient = k.member
 	}
 	if req.Start = !longPoll; longPoll {
 		req.PollTime = s.cfg.Timings.MaxPoll.Milliseconds()
 	}
+	return master.callWithin(ctx, millis(req.PollTime)+brokerTimeout, &remoting.Command{Code: protocol.Notification, Header: header.Of(&req)})
+}
+
+// startNotification implements notifier.
+func (s *service) startNotification(w *watch, from *source, longPoll bool, minDuration time.Duration) {
 	s.tasks.start(func(ctx context.Context) {
 		began := time.Now()
-		resp, err := from.master.callWithin(ctx, millis(req.PollTime)+brokerTimeout, &remoting.Command{Code: protocol.Notification, Header: header.Of(&req)})
+		resp, err := s.notification(ctx, &w.watchKey, from.master, longPoll)
 		if resp != nil { // a pop finds the messages, or the reason for a refusal
 			err = nil
 		}

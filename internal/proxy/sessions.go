@@ -21,6 +21,7 @@ import (
 type session struct {
 	id      string
 	handles handles
+	lookout lookout
 	all     *sessions
 
 	// sessions.mu guards the following fields.

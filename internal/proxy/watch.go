@@ -5,8 +5,8 @@ package proxy
 
 import (
 	"errors"
-	"hash/crc32"
 	"maps"
+	"net/netip"
 	"slices"
 	"sync"
 	"time"
@@ -29,36 +29,30 @@ const (
 	watchUnused = time.Minute
 )
 
-// watchKey identifies the ReceiveMessage calls that can share their long polls at the brokers. Calls with the same
-// consumer group, topic and filter normally have the same key.
+// watchKey identifies the ReceiveMessage calls that can share their long polls at the brokers. Calls of one client
+// with the same consumer group, topic and filter have the same key.
 type watchKey struct {
 	group, topic string
 	// broker is the only broker group that the calls read, or "" if they read all.
 	broker string
-	// liteClient is the client id if the ReceiveMessage calls read lite topics, otherwise "". Each client subscribes to
-	// its own set of lite topics, so such clients cannot share their long polls.
-	liteClient string
-	// member is normally the zero value, so that the clients of a consumer group share their long polls. It identifies
-	// one client if the broker's answer depends on which client asks. That happens in two cases:
-	//   - The consumer group's settings pause delivery to this client, but not necessarily to the others.
-	//   - The consumer group delivers every message to all its clients (the group attribute deliver.to=all).
-	member caller
+	// member is the client id, and host is its IP address. Clients do not share their long polls, because brokers divide
+	// the messages among the members that wait, and can pause a member or a host.
+	member string
+	host   netip.Addr
+	lite   bool // the calls read lite topics
 	// firstReceive is the time at which the client first asked for messages of the topic. A broker that sees this
 	// client for the first time delivers the messages that were stored after that time.
 	//
 	// The field is set only if the consumer group delivers every message to all its clients (deliver.to=all).
 	firstReceive time.Time
-	// filter is a checksum of the filter expression, or 0 if all messages match.
-	//
-	// Consumers with different filters must not share their requests to a broker. If the broker rejects a shared
-	// request, every call that shares it can get the error. One consumer's invalid filter would then make the calls of
-	// other consumers fail.
-	filter  uint32
-	ordered bool
+	// expType and exp are the filter. filtered is false if all messages match.
+	expType, exp string
+	filtered     bool
+	ordered      bool
 }
 
 // watch tracks which broker groups may have messages for one subscription (consumer group, topic and filter). All
-// ReceiveMessage calls that wait for that subscription share the watch.
+// ReceiveMessage calls of a client that wait for that subscription share the watch.
 //
 // A call needs one long poll (a notification request) at each broker group, and returns as soon as one group has a
 // message. The polls at the other groups cannot be canceled, and stay open. If each call sent new polls, they would
@@ -90,8 +84,7 @@ type notifier func(w *watch, from *source, longPoll bool, minDuration time.Durat
 
 // source holds what the proxy knows about one master from which a consumer group reads a topic: whether the master may
 // have messages, and which requests to it are in progress. For example, reading a topic that has queues on broker-a and
-// broker-b takes two sources. ReceiveMessage calls with the same consumer group, topic and filter normally share their
-// sources.
+// broker-b takes two sources. ReceiveMessage calls with the same watchKey share their sources.
 //
 // A source is stored in the field sources of the type watch. The mutex in that struct guards all fields of the source
 // except master, which never changes.
@@ -134,27 +127,26 @@ type visit struct {
 	open []string
 }
 
-// watches holds all watches of a server. A watch lets ReceiveMessage calls with the same consumer group, topic and
-// filter share their long polls at the brokers. The zero value is empty.
+// watches holds all watches of a server. A watch lets ReceiveMessage calls with the same watchKey
+// share their long polls at the brokers. The zero value is empty.
 type watches struct {
 	mu    sync.Mutex
 	byKey map[watchKey]*watch
 }
 
-// join lets the ReceiveMessage call r share its long polls at the brokers with other calls that have the same consumer
-// group, topic and filter (see watchKey). It returns the *watch that holds these shared long polls, and creates one if
+func (r *receiving) watchKey() watchKey {
+	return watchKey{
+		group: r.pop.ConsumerGroup, topic: r.pop.Topic, broker: r.onlyFrom, ordered: r.pop.Order,
+		member: r.from.id, host: r.from.addr.Addr(), lite: r.lite, firstReceive: r.since,
+		expType: r.pop.ExpType, exp: r.pop.Exp, filtered: len(r.tags) > 0 || r.pop.ExpType == protocol.ExpressionSQL92,
+	}
+}
+
+// join lets the ReceiveMessage call r share its long polls at the brokers with other calls that have the same
+// watchKey. It returns the *watch that holds these shared long polls, and creates one if
 // none exists yet.
 func (all *watches) join(r *receiving, notify notifier) (*watch, error) {
-	key := watchKey{group: r.pop.ConsumerGroup, topic: r.pop.Topic, broker: r.onlyFrom, ordered: r.pop.Order}
-	if r.lite {
-		key.liteClient = r.from.id
-	}
-	if r.alone {
-		key.member, key.firstReceive = r.from, r.since
-	}
-	if len(r.tags) > 0 || r.pop.ExpType == protocol.ExpressionSQL92 {
-		key.filter = crc32.ChecksumIEEE([]byte(r.pop.ExpType + r.pop.Exp))
-	}
+	key := r.watchKey()
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	w := all.byKey[key]
@@ -274,7 +266,7 @@ func (w *watch) backoff(s *source) time.Duration {
 	switch {
 	case s.misses <= usualMisses:
 		return 0
-	case w.filter != 0 && s.err == nil:
+	case w.filtered && s.err == nil:
 		// For a consumer with a filter, limit the backoff after empty pops to 8 ms. Empty pops are normal for this
 		// consumer, because new messages often do not match its filter. A longer backoff would delay the next matching
 		// message.

@@ -85,6 +85,7 @@ type groupAtBroker struct {
 	RetryMax    int32  `json:"retryMax"`
 	RetryQueues int32  `json:"retryQueues"`
 	OrderBy     string `json:"orderBy,omitempty"`
+	Prefetch    int    `json:"prefetch,omitempty"`
 }
 
 type memberLine struct {
@@ -127,7 +128,10 @@ func describeGroup(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, g
 	for _, broker := range slices.Sorted(maps.Keys(configs)) {
 		c := configs[broker]
 		d.DeliversToAll = d.DeliversToAll || c.DeliversToAll()
-		d.Brokers = append(d.Brokers, groupAtBroker{broker, c.ConsumeEnable, c.ConsumeBroadcastEnable, c.ConsumeMessageOrderly, c.RetryMaxTimes, c.RetryQueueNums, c.Attributes[protocol.AttrOrderBy]})
+		d.Brokers = append(d.Brokers, groupAtBroker{
+			broker, c.ConsumeEnable, c.ConsumeBroadcastEnable, c.ConsumeMessageOrderly, c.RetryMaxTimes, c.RetryQueueNums,
+			c.Attributes[protocol.AttrOrderBy], c.Prefetch(),
+		})
 	}
 	members, membersErr := groupadmin.ReadMembers(ctx, a, f.Target, group)
 	if members != nil {
@@ -223,13 +227,18 @@ func (d *groupDescription) addProgress(progress map[protocol.MessageQueue]protoc
 func (d *groupDescription) print(cmd *cobra.Command) error {
 	out := cmd.OutOrStdout()
 	brokers := render.Table{Head: []string{"BROKER", "ENABLED", "BROADCAST", "ORDERLY", "RETRIES", "RETRY QUEUES"}}
+	limited := slices.ContainsFunc(d.Brokers, func(b groupAtBroker) bool { return b.Prefetch > 0 })
+	if limited {
+		brokers.Head = append(brokers.Head, "PREFETCH")
+	}
 	for _, b := range d.Brokers {
 		orderly := strconv.FormatBool(b.Orderly)
 		if b.Orderly && b.OrderBy == protocol.OrderByKey {
 			orderly = "by key"
 		}
-		brokers.Add(b.Broker, strconv.FormatBool(b.Enabled), strconv.FormatBool(b.Broadcast), orderly,
-			strconv.Itoa(int(b.RetryMax)), strconv.Itoa(int(b.RetryQueues)))
+		row := []string{b.Broker, strconv.FormatBool(b.Enabled), strconv.FormatBool(b.Broadcast), orderly,
+			strconv.Itoa(int(b.RetryMax)), strconv.Itoa(int(b.RetryQueues)), strconv.Itoa(b.Prefetch)}
+		brokers.Add(row[:len(brokers.Head)]...)
 	}
 	members := render.Table{Head: []string{"MEMBER", "ADDRESS", "LANGUAGE", "VERSION", "STATE"}}
 	for _, m := range d.Members {

@@ -45,7 +45,7 @@ func (m *member) clientID() string {
 // fields returns the header fields that name the member in a request.
 func (m *member) fields() protocol.MemberFields {
 	if m.program.Name == "" {
-		return protocol.MemberFields{MemberID: m.clientID()}
+		return protocol.MemberFields{MemberID: m.clientID(), MemberShared: true}
 	}
 	return protocol.NewMemberFields(m.clientID(), m.since, time.Now())
 }

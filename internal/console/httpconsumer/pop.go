@@ -129,7 +129,7 @@ func (m *member) await(ctx context.Context, sources []source, addr string, wait 
 		waiting.Go(func() {
 			resp, err := admin.SuccessOf(m.s.admin.CallUntilDone(ctx, from.Addr, request(protocol.Notification, &protocol.NotificationHeader{
 				ConsumerGroup: m.Group, Topic: m.Topic, QueueID: protocol.AnyQueue, PollTime: wait.Milliseconds(), Order: from.Orderly,
-				ClientAddr: addr, MemberFields: m.fields(),
+				ExpType: protocol.ExpressionTag, Exp: m.filter.SubString, ClientAddr: addr, MemberFields: m.fields(),
 			})))
 			var answer protocol.NotificationResponse
 			if err == nil && header.Decode(resp.Fields, &answer) == nil && answer.HasMessage {

@@ -41,6 +41,9 @@ const liteParent = "lite.bind.topic"
 // fullFormat is dataformat.Full. A Java broker would ignore such an attribute, and deliver to the wrong consumers.
 const fullFormat = 9
 
+// prefetchFormat is dataformat.V11. Earlier servers refuse a group with the attribute, and do not say which member is waiting.
+const prefetchFormat = 11
+
 // Group has the attributes of consumer groups.
 var Group = Table{
 	"priority.factor":                   {Check: number(0, 100)},
@@ -65,6 +68,8 @@ var Group = Table{
 	protocol.AttrPausedMembers: {Own: true, Format: fullFormat, Check: protocol.CheckPausedMembers},
 	protocol.AttrDeliverTo:     {Own: true, Format: fullFormat, Check: checkDeliverTo, named: true},
 	protocol.AttrMemberExpiry:  {Own: true, Format: fullFormat, Check: checkMemberExpiry, named: true, needs: "deliver.to=all"},
+
+	protocol.AttrPrefetch: {Own: true, Format: prefetchFormat, Check: number(0, protocol.MaxPrefetch)},
 }
 
 func checkOrder(text string) error {

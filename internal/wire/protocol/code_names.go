@@ -259,6 +259,7 @@ var requestNames = map[int32]string{
 	PreviewSettings:                      "PREVIEW_SETTINGS",
 	GetClosedRoutes:                      "GET_CLOSED_ROUTES",
 	ListReaders:                          "LIST_READERS",
+	ClaimCredit:                          "CLAIM_CREDIT",
 	GetGroupDemand:                       "GET_GROUP_DEMAND",
 	ReadAuditLog:                         "READ_AUDIT_LOG",
 	EndLongPolls:                         "END_LONG_POLLS",

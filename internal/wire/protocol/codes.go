@@ -212,6 +212,7 @@ const (
 	PreviewSkip                          int32 = 900804 // sent from admin to broker (Goddard only)
 	RenewHeldMessages                    int32 = 900805 // sent from proxy to broker (Goddard only)
 	GetConsumeMode                       int32 = 900806 // sent from console to broker (Goddard only)
+	ClaimCredit                          int32 = 900807 // sent from broker to another group's master (Goddard only)
 	PauseMember                          int32 = 900810 // sent from admin to broker (Goddard only)
 	JoinGroup                            int32 = 902420 // sent from Kafka endpoint to broker (Goddard only)
 	SyncGroup                            int32 = 902421 // sent from Kafka endpoint to broker (Goddard only)

@@ -70,6 +70,8 @@ type MemberFields struct {
 	// MemberAge is the number of milliseconds from MemberSince until the request was sent. With it, the broker limits
 	// the effect of a wrong clock.
 	MemberAge int64 `header:"memberAge,omitempty"`
+	// MemberShared says that several programs use MemberID, so that only the client's address tells them apart.
+	MemberShared bool `header:"memberShared,omitempty"`
 }
 
 // NewMemberFields returns the fields for a member whose first receive was at the time since.

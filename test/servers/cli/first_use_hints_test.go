@@ -48,6 +48,7 @@ func TestNoHintSpreadsATopicThatBelongsOnOneGroup(t *testing.T) {
 	for topic, flags := range map[string]string{
 		"ordered": "--order",
 		"fifo":    "--attribute message.type=FIFO",
+		"urgent":  "--attribute message.type=PRIORITY",
 		"unique":  "--dedup-window 1m",
 		"plain":   "--broker broker-a --queues 2",
 	} {
@@ -59,6 +60,41 @@ func TestNoHintSpreadsATopicThatBelongsOnOneGroup(t *testing.T) {
 				t.Errorf("%s %s: said %q", topic, again, got.err)
 			}
 		}
+	}
+}
+
+func TestPriorityTopicStaysOnOneGroup(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, testcluster.Config{Brokers: 2})
+	const reason = "priorities hold only within a group"
+	if got := run(t, c, "", "topic", "create", "urgent", "-a", "message.type=PRIORITY", "--groups", "2"); !strings.Contains(got.err, reason) {
+		t.Errorf("a creation on two groups said %q", got.err)
+	}
+	must(t, c, "", "topic", "create", "urgent", "-a", "message.type=PRIORITY", "-q", "3")
+	awaitTopic(t, c, "urgent")
+	for _, flags := range []string{"", "--groups 2"} {
+		if got := run(t, c, "", strings.Fields("topic expand urgent "+flags)...); !strings.Contains(got.err, reason) {
+			t.Errorf("expand %s said %q", flags, got.err)
+		}
+	}
+	must(t, c, "", "topic", "expand", "urgent", "--queues", "5")
+	if out := run(t, c, "", "topic", "describe", "urgent").out; strings.Contains(out, "broker-a") == strings.Contains(out, "broker-b") {
+		t.Errorf("the topic is not on one group:\n%s", out)
+	}
+}
+
+func TestPrefetchIsCheckedAndShown(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, testcluster.Config{})
+	for _, flags := range []string{"member.prefetch=-1", "member.prefetch=many", "member.prefetch=1 --attribute lite.bind.topic=chat"} {
+		got := run(t, c, "", strings.Fields("group create workers --attribute "+flags)...)
+		if got.code == exitOK || !strings.Contains(got.err, "member.prefetch") {
+			t.Errorf("%s: code %d, said %q", flags, got.code, got.err)
+		}
+	}
+	must(t, c, "", "group", "create", "workers", "--attribute", "member.prefetch=4321")
+	if out := run(t, c, "", "group", "describe", "workers").out; !strings.Contains(out, "PREFETCH") || !strings.Contains(out, "4321") {
+		t.Errorf("printed %q", out)
 	}
 }
 

@@ -19,7 +19,7 @@ var (
 	betweenServers = []int32{
 		protocol.RegisterBroker, protocol.UnregisterBroker, protocol.QueryDataVersion, protocol.BrokerHeartbeat, protocol.DeclareOrigin,
 		protocol.GetAllConsumerOffset, protocol.GetAllDelayOffset, protocol.GetAllMessageRequestMode, protocol.GetState, protocol.GetDamagedLog,
-		protocol.GetLog, protocol.ReadCompacted, protocol.ReadSegments, protocol.AskForRoom, protocol.ReadQueues,
+		protocol.GetLog, protocol.ReadCompacted, protocol.ReadSegments, protocol.AskForRoom, protocol.ReadQueues, protocol.ClaimCredit,
 		protocol.GetGroupDemand, protocol.ExchangeBrokerHAInfo, protocol.NotifyBrokerRoleChanged, protocol.PushReplyMessageToClient,
 		protocol.ControllerAlterSyncStateSet, protocol.ControllerRegisterBroker, protocol.ControllerGetNextBrokerID, protocol.ControllerApplyBrokerID,
 		protocol.ControllerChangeMetadata, protocol.ControllerJoin, protocol.ControllerRaftMessage, protocol.ControllerGetUpgrade,

@@ -243,7 +243,8 @@ func (s *Service) StartChange(h *protocol.ChangeInvisibleHeader, from Peer, resp
 	if err != nil {
 		return err
 	}
-	l, state := s.table.renew(s.currentLocked(k), h.Offset, handle.PopTime, renewal{h.InvisibleTime, h.Suspend, h.KeepHandle, holder}, s.d.Now())
+	r := renewal{h.InvisibleTime, h.Suspend, h.KeepHandle, holder, s.holderOf(k.name, h.Holder)}
+	l, state := s.table.renew(s.currentLocked(k), h.Offset, handle.PopTime, r, s.d.Now())
 	if state == current {
 		*resp = protocol.ChangeInvisibleResponse{PopTime: l.popTime, InvisibleTime: l.visibleAt - l.popTime, ReviveQueue: handle.ReviveQueue}
 		s.commitAndUnlock(w)

@@ -30,7 +30,8 @@
 // In a group with deliver.to=all, members.go replaces the group name in a request with the internal
 // name of the member that has sent it.
 //
-// The type "polls" holds the pop requests that wait for a message (long polls).
+// The type "polls" holds the pop requests that wait for a message (long polls). share.go divides the messages among
+// the members that wait, and package workers counts and limits what each member holds.
 //
 // After a restart, the broker loads a snapshot of the cursors and leases, and then replays their changes from the
 // commit log, in order (snapshot.go).
@@ -41,7 +42,7 @@
 // # Lock order
 //
 // The order is queue.reading, then Service.mu, then the locks of the offset table and of the log. Under polls.mu, only
-// the lock of broadcast.Service is taken. No lock is acquired while readySets.mu is held.
+// the locks of broadcast.Service and of package workers are taken. No lock is acquired while readySets.mu is held.
 //
 // # RocketMQ
 //

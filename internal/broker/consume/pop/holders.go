@@ -67,7 +67,8 @@ func (s *Service) StartRenewHeld(b *protocol.RenewHeldBody, w Waiter) error {
 			l, _ := q.leases.get(offset)
 			_, connected := slices.BinarySearch(clients, client)
 			if connected && l.visibleAt-now <= b.Within && now-l.popTime <= b.MaxAge && s.changeableLocked() == nil {
-				s.table.renew(q, offset, l.popTime, renewal{invisible: b.InvisibleTime, keepHandle: true, holder: client}, now)
+				r := renewal{invisible: b.InvisibleTime, keepHandle: true, holder: client, worker: s.holderOf(q.name, client)}
+				s.table.renew(q, offset, l.popTime, r, now)
 			}
 		}
 	}

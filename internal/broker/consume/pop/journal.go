@@ -269,7 +269,7 @@ func answer(waiters []Waiter, err error) {
 // Goroutines may still be writing earlier changes to the log. The returned function waits until they have
 // ended. It may be called before or after the store is closed. Once the store is closed, the wait is short.
 func (s *Service) Close() (wait func()) {
-	s.polls.close()
+	s.EndPolls()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.journal.closed = true

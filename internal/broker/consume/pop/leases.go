@@ -8,18 +8,22 @@ import (
 	"iter"
 	"math"
 	"slices"
+
+	"github.com/goddard-mq/goddard/internal/broker/consume/workers"
 )
 
 // never is a time that is later than all others.
 const never = math.MaxInt64
 
-// lease is the delivery of a message that is not acknowledged yet. It takes 32 bytes.
+// lease is the delivery of a message that is not acknowledged yet. It takes 40 bytes.
 type lease struct {
 	offset       int64
 	popTime      int64 // ms; identifies the receipt handle
 	visibleAt    int64 // ms; the end of the lease
 	redeliveries int32 // earlier deliveries from an ordered queue
 	uncounted    bool  // the next delivery is no further attempt
+	// worker is the member that is working on the message, or nil. It is not stored.
+	worker *workers.Worker
 }
 
 // leases are the leases of a queue, sorted by offset. They are kept in blocks, so that a removal moves little memory, and the search for
@@ -56,45 +60,47 @@ func (ls *leases) get(offset int64) (lease, bool) {
 	return lease{}, false
 }
 
-// put adds or replaces a lease.
-func (ls *leases) put(l lease) {
+// put adds or replaces a lease. It returns the worker of the replaced one, or nil.
+func (ls *leases) put(l lease) (former *workers.Worker) {
 	if ls.count == 0 {
 		ls.blocks, ls.count = []block{{list: []lease{l}, earliest: l.visibleAt}}, 1
-		return
+		return nil
 	}
 	b, i, found := ls.search(l.offset)
 	in := &ls.blocks[b]
 	if found {
+		former = in.list[i].worker
 		in.list[i], in.earliest = l, min(in.earliest, l.visibleAt)
-		return
+		return former
 	}
 	if i == blockSize { // behind the last block, which stays full
 		ls.blocks = append(ls.blocks, block{list: []lease{l}, earliest: l.visibleAt})
 		ls.count++
-		return
+		return nil
 	}
 	if len(in.list) == blockSize {
 		upper := block{list: slices.Clone(in.list[blockSize/2:]), earliest: in.earliest}
 		in.list = in.list[:blockSize/2]
 		ls.blocks = slices.Insert(ls.blocks, b+1, upper)
-		ls.put(l)
-		return
+		return ls.put(l)
 	}
 	in.list, in.earliest = slices.Insert(in.list, i, l), min(in.earliest, l.visibleAt)
 	ls.count++
+	return nil
 }
 
-// remove removes the lease of a message, if it has one.
-func (ls *leases) remove(offset int64) {
+// remove removes the lease of a message, if it has one. It returns its worker, or nil.
+func (ls *leases) remove(offset int64) (former *workers.Worker) {
 	if ls.count == 0 {
-		return
+		return nil
 	}
 	b, i, found := ls.search(offset)
 	if !found {
-		return
+		return nil
 	}
 	ls.count--
 	in := &ls.blocks[b]
+	former = in.list[i].worker
 	in.list = slices.Delete(in.list, i, i+1)
 	switch n := len(in.list); {
 	case ls.count == 0:
@@ -106,6 +112,7 @@ func (ls *leases) remove(offset int64) {
 	case n <= cap(in.list)/4 && cap(in.list) > 4: // a few slow messages must not keep the memory of all others
 		in.list = slices.Clone(in.list)
 	}
+	return former
 }
 
 // from returns the leases from an offset on. The caller must not add or remove any meanwhile.

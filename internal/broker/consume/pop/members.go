@@ -199,7 +199,7 @@ func (s *Service) StartMember(ctx context.Context, h *protocol.ConsumeModeHeader
 // outdated reports whether the waiting pop p began under conditions that no longer hold. The broker then answers p
 // without messages, and the client sends a new request. A pop is outdated after any of these events:
 //   - An operator has paused or resumed the client.
-//   - The group's attribute deliver.to has changed.
+//   - The group's attribute deliver.to or member.prefetch has changed.
 //   - The client has lost its offsets. This happens only in a broadcasting group (deliver.to=all), where the broker
 //     keeps separate offsets for each client. For example, a new client appears on the same host. The broker may assume
 //     that the old client has restarted, and give its offsets to the new one.
@@ -207,6 +207,7 @@ func (s *Service) outdated(p *poll) bool {
 	g := s.d.Groups.Get(p.base())
 	isMember := p.label != ""
 	return p.paused != permit.IsPaused(g, p.request) ||
+		p.prefetch != g.Prefetch() ||
 		isMember != g.DeliversToAll() ||
 		(isMember && !s.d.Broadcast.Serves(p.group, p.member.MemberID))
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// position returns where the next pop of a request would read a queue. again reports whether it would deliver messages again instead,
-// and locked whether it would have to wait.
+// position returns where the next pop of a request would read a queue, less one for each free key. again reports whether it would
+// deliver messages again instead, and locked whether it would have to wait.
 func (s *Service) position(k key, r *request, c settings) (offset int64, again, locked bool) {
 	first, _ := s.d.Store.QueueRange(k.topic, k.id)
 	s.mu.Lock()
@@ -27,13 +27,15 @@ func (s *Service) position(k key, r *request, c settings) (offset int64, again, 
 	}
 	if r.ordersByKey(c) {
 		_, incomplete := q.unindexed()
-		return max(q.cursor, first), incomplete || len(s.table.freeKeys(q, r.attempt, c.group.RetryLimit(), s.d.Now())) > 0, s.lookAheadLocked(q) <= 0
+		free := len(s.table.freeKeys(q, r.attempt, c.group.RetryLimit(), s.d.Now()))
+		return max(q.cursor, first) - int64(free), incomplete || free > 0, s.lookAheadLocked(q) <= 0
 	}
 	if r.ordered && q.leases.count > 0 {
-		locked = q.locked(&demand{ordered: true, attempt: r.attempt, retries: c.group.RetryLimit()}, s.d.Now())
-		return q.cursor, !locked, locked
+		planned, _ := s.table.plan(q, &demand{ordered: true, attempt: r.attempt, retries: c.group.RetryLimit()}, 1, s.d.Now())
+		return q.cursor, len(planned) > 0, len(planned) == 0
 	}
-	return max(q.cursor, first), false, s.spareLocked(q) <= 0
+	// After ordered pops, a message whose lease has ended returns only when a pop has switched the queue.
+	return max(q.cursor, first), q.ordered && q.leases.count > 0, s.spareLocked(q) <= 0
 }
 
 // hasMessages reports whether a pop would find a message, before filtering.

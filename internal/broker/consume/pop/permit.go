@@ -9,16 +9,11 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/grouprate"
 	"github.com/goddard-mq/goddard/internal/broker/consume/growth"
 	"github.com/goddard-mq/goddard/internal/broker/consume/permit"
-	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // decide returns what a request may get in this attempt.
 func (s *Service) decide(p *poll, c settings) permit.Grant {
-	want := p.limit
-	if !p.takes {
-		want = protocol.MaxPopMessages
-	}
-	grant := s.d.Permits.Decide(c.group, &reader{request: p.request, service: s, settings: c}, want)
+	grant := s.d.Permits.Decide(c.group, &reader{request: p.request, service: s, settings: c}, p.wanted())
 	if grant.HasRate && grant.Backlog == 0 {
 		grant.Count = 0 // the rate was not asked, so a message that arrives now waits for the next attempt
 	}

@@ -10,12 +10,13 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
+	"github.com/goddard-mq/goddard/internal/broker/consume/workers"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // polls holds the requests that wait for messages. A request that waits has no goroutine. Each subscription gets one while
-// something may have arrived for it, which tries the requests in the order in which they came.
+// something may have arrived for it, which tries the requests in turn, see waiting.next.
 type polls struct {
 	try   func(*poll) outcome
 	count atomic.Int64
@@ -33,18 +34,21 @@ type waiting struct {
 	lines   map[line]*list.List // of *poll; none is empty
 	woken   bool                // since the goroutine began its round
 	running bool
-	paused  bool // a timer will wake the requests, see wakeAfterLocked
+	wakeAt  time.Time // at which a timer will wake the requests, or zero; see wakeAfterLocked
+	count   int       // of the requests in lines
+
+	// See share.go.
+	expected map[*workers.Worker]expectation
+	checking bool // a timer will remove the members that have not come
+	yielding bool // a request has left messages to other members
 }
 
 // line identifies the requests of a subscription that the same message can end.
 type line struct {
-	queueID int32
-	ordered bool
-	notify  bool
-	paused  bool  // the requests of paused members must not stand before those of others
-	starved *poll // a pop that waits for memory has a line of its own, so that it delays no other
-	// expression is the filter of the requests. A queue can wait at a message that only another filter matches.
-	expression string
+	interest // includes the filter, because a queue can wait at a message that only another filter matches
+	notify   bool
+	paused   bool  // the requests of paused members must not stand before those of others
+	apart    *poll // a request that waits for memory or credit has a line of its own, so that it delays no other
 }
 
 // poll is a request that may wait.
@@ -60,6 +64,8 @@ type poll struct {
 	// 0.
 	heldUntil int64
 
+	claimAt time.Time // see claimPause
+
 	// Guarded by polls.mu.
 	in      *waiting
 	element *list.Element // nil unless the request waits
@@ -67,14 +73,14 @@ type poll struct {
 	trying  bool // the goroutine of the subscription decides whether the request is answered
 	over    bool // its time has ended meanwhile
 
-	starved   bool // the last attempt has lacked memory
-	prolonged bool // it waits only for memory, not for messages
+	apart     bool // the last attempt has lacked memory or credit
+	prolonged bool // it waits only for memory or for the answer about credit, not for messages
 }
 
 func (p *poll) line() line {
-	l := line{queueID: p.queueID, ordered: p.ordered, notify: p.notified != nil, paused: p.paused, expression: p.expression}
-	if p.starved {
-		l.starved = p
+	l := line{interest: p.interest(), notify: p.notified != nil, paused: p.paused}
+	if p.apart {
+		l.apart = p
 	}
 	return l
 }
@@ -106,8 +112,13 @@ const (
 	answered   outcome = iota
 	nothing            // no message is available
 	unfinished         // the attempt has not looked at all messages
-	starved            // there is a message, but no memory for it. The subscription is woken when there is
+	starved            // there is a message, but no memory or credit for it yet. The subscription is woken when there is
+	atLimit            // there is a message, but the member holds as many as it may. Otherwise like starved
+	yielded            // the messages are left to other members
 )
+
+// setsApart reports whether the outcome says nothing about the requests of other members.
+func (o outcome) setsApart() bool { return o == starved || o == atLimit }
 
 // ErrPollingFull is the outcome of a request that would have to wait, if too many do.
 var ErrPollingFull = &protocol.Error{Code: protocol.PollingFull, Remark: "too many requests wait for messages: see popPollingSize and maxPopPollingSize"}
@@ -124,7 +135,9 @@ func (n name) storedTopics() [3]string {
 func (ps *polls) hold(p *poll, wait time.Duration, cfg *Config) {
 	ps.mu.Lock()
 	w := ps.byTopic[p.topic][p.name]
-	full := ps.count.Load() >= int64(cfg.MaxPolls) || w != nil && w.lines[p.line()] != nil && w.lines[p.line()].Len() >= cfg.MaxPollsPerKey
+	crowded := w != nil && w.lines[p.line()] != nil && w.lines[p.line()].Len() >= cfg.MaxPollsPerKey
+	// Each member sends a notification of its own, and a group may have any number of members.
+	full := ps.count.Load() >= int64(cfg.MaxPolls) || crowded && (p.takes || p.worker == nil)
 	if closed := ps.closed; closed || full {
 		ps.mu.Unlock()
 		if closed {
@@ -135,21 +148,28 @@ func (ps *polls) hold(p *poll, wait time.Duration, cfg *Config) {
 		return
 	}
 	defer ps.mu.Unlock()
-	if w == nil {
-		w = &waiting{name: p.name, lines: map[line]*list.List{}}
-		for _, topic := range w.storedTopics() {
-			if ps.byTopic[topic] == nil {
-				ps.byTopic[topic] = map[name]*waiting{}
-			}
-			ps.byTopic[topic][w.name] = w
-		}
-	}
+	w = ps.waitingLocked(p.name)
 	w.add(p)
 	p.in, p.timer = w, time.AfterFunc(wait, func() { ps.cancel(p) })
 	if ps.count.Add(1) == 1 {
 		background.Notify(ps.held)
 	}
 	ps.wakeLocked(w)
+}
+
+// waitingLocked returns the entry of a subscription, which it adds if necessary.
+func (ps *polls) waitingLocked(n name) *waiting {
+	w := ps.byTopic[n.topic][n]
+	if w == nil {
+		w = &waiting{name: n, lines: map[line]*list.List{}, expected: map[*workers.Worker]expectation{}}
+		for _, topic := range w.storedTopics() {
+			if ps.byTopic[topic] == nil {
+				ps.byTopic[topic] = map[name]*waiting{}
+			}
+			ps.byTopic[topic][n] = w
+		}
+	}
+	return w
 }
 
 // cancel ends the wait of a request, now or after the attempt that is in progress.
@@ -172,12 +192,14 @@ func (w *waiting) add(p *poll) {
 		w.lines[p.line()] = list.New()
 	}
 	p.element = w.lines[p.line()].PushBack(p)
+	w.count++
 }
 
 // remove deletes a request from its line.
 func (w *waiting) remove(p *poll) {
 	l := w.lines[p.line()]
 	l.Remove(p.element)
+	w.count--
 	if p.element = nil; l.Len() == 0 {
 		delete(w.lines, p.line())
 	}
@@ -188,14 +210,13 @@ func (ps *polls) removeLocked(p *poll) {
 	w.remove(p)
 	p.timer.Stop()
 	ps.count.Add(-1)
-	if !w.running {
-		ps.forgetLocked(w)
-	}
+	ps.wakeYieldingLocked(w)
+	ps.forgetLocked(w)
 }
 
-// forgetLocked removes a subscription if none of its requests waits.
+// forgetLocked removes a subscription if none of its requests waits, and no goroutine or timer needs it.
 func (ps *polls) forgetLocked(w *waiting) {
-	if len(w.lines) > 0 {
+	if len(w.lines) > 0 || w.running || w.checking {
 		return
 	}
 	for _, topic := range w.storedTopics() {
@@ -220,7 +241,7 @@ func (ps *polls) wake(topic, group string) {
 }
 
 func (ps *polls) wakeLocked(w *waiting) {
-	if w.woken = true; !w.running && !ps.closed {
+	if w.woken = true; !w.running && !ps.closed && len(w.lines) > 0 {
 		w.running = true
 		ps.running.Go(func() { ps.run(w) })
 	}
@@ -228,14 +249,19 @@ func (ps *polls) wakeLocked(w *waiting) {
 
 // wakeAfterLocked has the requests of a subscription tried after a pause, unless the pause is 0.
 func (ps *polls) wakeAfterLocked(w *waiting, pause time.Duration) {
-	if pause == 0 || w.paused {
+	if pause == 0 {
 		return
 	}
-	w.paused = true
+	at := time.Now().Add(pause)
+	if !w.wakeAt.IsZero() && !w.wakeAt.After(at) {
+		return
+	}
+	w.wakeAt = at
 	time.AfterFunc(pause, func() {
 		ps.mu.Lock()
 		defer ps.mu.Unlock()
-		if w.paused = false; len(w.lines) > 0 {
+		if w.wakeAt.Equal(at) {
+			w.wakeAt = time.Time{}
 			ps.wakeLocked(w)
 		}
 	})
@@ -248,7 +274,7 @@ func (ps *polls) run(w *waiting) {
 	for w.woken && !ps.closed {
 		w.woken = false
 		for key := range w.lines {
-			for w.lines[key] != nil && ps.tryFirstLocked(w, key) {
+			for w.lines[key] != nil && ps.tryNextLocked(w, key) {
 			}
 		}
 	}
@@ -256,24 +282,25 @@ func (ps *polls) run(w *waiting) {
 	ps.forgetLocked(w)
 }
 
-// tryFirstLocked tries the oldest request of a line, with ps.mu unlocked. It reports whether the request has left the line.
-func (ps *polls) tryFirstLocked(w *waiting, key line) bool {
-	p := w.lines[key].Front().Value.(*poll)
+// tryNextLocked tries the next request of a line, with ps.mu unlocked. It reports whether the request has left the line.
+func (ps *polls) tryNextLocked(w *waiting, key line) bool {
+	p := w.next(key)
 	p.trying = true
 	ps.mu.Unlock()
 	result := ps.try(p)
 	ps.mu.Lock()
 	p.trying = false
 	w.woken = w.woken || result == unfinished
-	p.over = p.over || p.prolonged && result == nothing
+	p.over = p.over || p.prolonged && result != starved && result != unfinished
 	if result != answered && !p.over {
 		ps.wakeAfterLocked(w, p.pause)
-		if p.starved == (result == starved) {
+		if p.apart == result.setsApart() {
 			return false
 		}
 		w.remove(p)
-		p.starved = !p.starved
+		p.apart = !p.apart
 		w.add(p)
+		ps.wakeYieldingLocked(w)
 		return true
 	}
 	ps.removeLocked(p)

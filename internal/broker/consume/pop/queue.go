@@ -4,12 +4,14 @@
 package pop
 
 import (
+	"cmp"
 	"container/heap"
 	"math"
 	"slices"
 	"sync/atomic"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/consume/workers"
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
@@ -75,9 +77,10 @@ func (q *queue) floor() int64 {
 type demand struct {
 	ordered   bool
 	attempt   string
-	retries   int32 // the maximum number of deliveries of a message after the first one
-	popTime   int64 // the time of the pop, in Unix milliseconds
-	visibleAt int64 // the time at which the popped messages become visible again, in Unix milliseconds
+	retries   int32           // the maximum number of deliveries of a message after the first one
+	popTime   int64           // the time of the pop, in Unix milliseconds
+	visibleAt int64           // the time at which the popped messages become visible again, in Unix milliseconds
+	worker    *workers.Worker // the sender, or nil
 }
 
 // exhausted reports whether a message of an ordered queue has no deliveries left. maxRetries is the consumer group's
@@ -167,7 +170,7 @@ func (t *table) take(q *queue, d *demand, offsets []int64, newCursor int64) {
 		t.setOrder(q, d)
 	}
 	for _, offset := range offsets {
-		t.do(q, change{op: opLease, offset: offset, popTime: d.popTime, visibleAt: d.visibleAt})
+		t.do(q, change{op: opLease, offset: offset, popTime: d.popTime, visibleAt: d.visibleAt, worker: d.worker})
 	}
 	if newCursor != q.cursor {
 		t.do(q, atOffset(opCursor, newCursor))
@@ -192,6 +195,7 @@ func (t *table) retake(q *queue, d *demand, planned []lease, now int64) bool {
 		l.popTime = d.popTime
 		l.visibleAt = d.visibleAt
 		l.uncounted = false
+		l.worker = d.worker
 		t.do(q, change{op: opLease, lease: *l})
 	}
 	return true
@@ -206,6 +210,7 @@ func (t *table) setOrder(q *queue, d *demand) {
 // has reports whether l, the record of an unacknowledged message, is still in the queue and has not changed.
 func (q *queue) has(l lease) bool {
 	current, ok := q.leases.get(l.offset)
+	l.worker = current.worker
 	return ok && current == l
 }
 
@@ -258,7 +263,8 @@ type renewal struct {
 	// keepHandle is true if the consumer's receipt handle must stay valid. If it is false, the consumer gets a new
 	// handle. An ordered queue ignores this field: there, a renewal always keeps the handle.
 	keepHandle bool
-	holder     string // the id of the client that holds the message, or ""
+	holder     string          // the id of the client that holds the message, or ""
+	worker     *workers.Worker // of holder, or nil
 }
 
 // renew changes how long a delivered message stays invisible. The offset and popTime come from the message's receipt
@@ -277,6 +283,11 @@ func (t *table) renew(q *queue, offset, popTime int64, r renewal, now int64) (le
 	}
 	l.visibleAt = max(now, l.popTime) + r.invisible
 	l.uncounted = r.uncounted
+	if r.keepHandle {
+		l.worker = cmp.Or(l.worker, r.worker)
+	} else {
+		l.worker = nil // Applications schedule a retry in this way, and its delay must not keep them from other messages.
+	}
 	t.do(q, change{op: opLease, lease: l})
 	if r.holder != "" {
 		t.do(q, heldBy(offset, r.holder))
@@ -306,6 +317,10 @@ func (t *table) ended(now int64, limit int, maxRetries func(group string) int32)
 		q := t.active[0]
 		allowed := maxRetries(q.group)
 		q.checkAt = q.leases.ended(now, func(l lease) bool {
+			if l.worker != nil {
+				l.worker = nil
+				q.leases.put(l).Release()
+			}
 			if !q.ordered || l.exhausted(allowed) {
 				list = append(list, expiry{queue: q, lease: l, deadLetter: q.ordered})
 			}

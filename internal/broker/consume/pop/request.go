@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/permit"
+	"github.com/goddard-mq/goddard/internal/broker/consume/workers"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/nametable"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
@@ -24,7 +25,7 @@ const (
 	maxAttemptID = 128              // bytes
 	lateAfter    = 500              // ms after the end of its poll time from which on the sender of a pop has given up
 	pollMargin   = 50               // ms; a wait ends so much earlier than requested, for the way back
-	memoryWait   = 1000             // ms for which a pop may wait for memory, also beyond its poll time
+	memoryWait   = 1000             // ms for which a pop may wait for memory or for the answer about credit, also beyond its poll time
 )
 
 // request is a pop, a peek or a notification.
@@ -47,6 +48,10 @@ type request struct {
 	expression   string              // is the text of filter
 	memory       *budget.Reservation // of the messages of a pop
 	maxBytes     int                 // see protocol.PopHeader
+
+	worker   *workers.Worker // may be nil
+	prefetch int             // the limit of the group's members when the request arrived
+	repeats  bool            // it repeats an ordered pop whose response was lost, and so may take only the messages of that pop
 
 	member protocol.MemberFields
 	label  string // broadcast.Admission.Label in a group with deliver.to=all, otherwise ""
@@ -244,6 +249,7 @@ func (s *Service) serve(p *poll, kind, expression string) {
 		p.end(err)
 		return
 	}
+	p.worker, p.prefetch = s.workerOf(p, c), c.group.Prefetch()
 	s.d.Permits.Asked(c.group, p.request, p.topic)
 	if !p.paused {
 		s.notePop(p.base(), p.deadline)
@@ -256,7 +262,7 @@ func (s *Service) serve(p *poll, kind, expression string) {
 		return
 	}
 	wait := p.deadline - pollMargin - s.d.Now()
-	if p.starved = result == starved; p.starved && wait < memoryWait {
+	if p.apart = result.setsApart(); result == starved && wait < memoryWait {
 		wait, p.prolonged = memoryWait, true
 	}
 	if wait > 0 {
@@ -293,7 +299,7 @@ func (s *Service) try(p *poll) outcome {
 	if p.memory.Waiting() {
 		return starved
 	}
-	p.pause = 0
+	p.pause, p.repeats = 0, false
 	c, err := s.check(p.request, s.d.Groups.Get)
 	if err != nil {
 		p.end(err)
@@ -304,14 +310,26 @@ func (s *Service) try(p *poll) outcome {
 		return answered
 	}
 	grant := s.decide(p, c)
-	switch {
-	case grant.Verdict == permit.Paused:
+	if grant.Verdict == permit.Paused {
 		return nothing
-	case p.notified == nil:
-		return s.take(p, c, grant)
-	case s.hasMessages(p, c, &grant):
-		p.notified(true, nil)
-		return answered
 	}
-	return nothing
+	if !p.takes && !s.hasMessages(p, c, &grant) {
+		if p.apart {
+			s.forgo(p)
+		}
+		return nothing
+	}
+	part, result := s.portionOf(p, c, &grant)
+	switch {
+	case result == atLimit:
+		s.polls.dismiss(p)
+		return result
+	case result != answered:
+		return result
+	case p.takes:
+		return s.take(p, c, grant, part)
+	}
+	s.polls.expect(p, true)
+	p.notified(true, nil)
+	return answered
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/firstgroup"
 	"github.com/goddard-mq/goddard/internal/broker/consume/newqueue"
 	"github.com/goddard-mq/goddard/internal/broker/consume/permit"
+	"github.com/goddard-mq/goddard/internal/broker/consume/workers"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/table/retry"
@@ -36,6 +37,7 @@ type Deps struct {
 	NewQueues *newqueue.Starter
 	First     *firstgroup.Rule
 	Broadcast *broadcast.Service
+	Homes     *workers.Homes
 	Config    func() *Config
 	Broker    func() Broker
 	Now       func() int64 // returns the current time in Unix milliseconds
@@ -93,6 +95,7 @@ type Service struct {
 
 	d         Deps
 	polls     polls
+	workers   *workers.Set
 	available vsync.Pointer[func(group, topic string)]
 
 	// started is true once Term.Prepare has succeeded.
@@ -137,8 +140,12 @@ func Open(d Deps) (*Service, error) {
 		table:   newTable(),
 	}
 	s.polls.init(s.try)
+	s.workers = workers.NewSet(d.Homes, func(group, topic string) { s.polls.wake(topic, group) })
 	return s, s.load()
 }
+
+// Homes returns Deps.Homes.
+func (s *Service) Homes() *workers.Homes { return s.d.Homes }
 
 // Started reports whether Term.Prepare has succeeded. From then on, requests that change the state do not block. Only
 // the first requests after the start of the broker may block.
@@ -190,7 +197,10 @@ func (s *Service) Wake(topic string) { s.polls.wake(topic, "") }
 
 // EndPolls answers all requests that are waiting for messages, and keeps later requests from waiting. The broker
 // calls it when it begins to stop.
-func (s *Service) EndPolls() { s.polls.close() }
+func (s *Service) EndPolls() {
+	s.polls.close()
+	s.workers.Close()
+}
 
 // EndPollsOf answers the waiting requests of the peers for which selected returns true. selected must not block.
 func (s *Service) EndPollsOf(selected func(Peer) bool) {

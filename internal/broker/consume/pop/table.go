@@ -135,6 +135,9 @@ func (t *table) apply(q *queue, c change) {
 	}
 	switch c.op {
 	case opDrop:
+		for l := range q.leases.from(0) {
+			l.worker.Release()
+		}
 		q.leases, q.dropped = leases{}, true
 		if delete(q.of.queues, q.id); len(q.of.queues) == 0 {
 			delete(t.subscriptions, q.name)
@@ -150,7 +153,10 @@ func (t *table) apply(q *queue, c change) {
 		}
 		q.ordered, q.attempt = c.ordered, c.attempt
 	case opLease:
-		q.leases.put(c.lease)
+		if former := q.leases.put(c.lease); former != c.worker {
+			c.worker.Add()
+			former.Release()
+		}
 		t.latestPop = max(t.latestPop, c.popTime)
 		if c.isPlaceholder() {
 			q.leases.placeholders++
@@ -159,7 +165,7 @@ func (t *table) apply(q *queue, c change) {
 			t.checkBy(q, c.visibleAt)
 		}
 	case opRemove:
-		q.leases.remove(c.offset)
+		q.leases.remove(c.offset).Release()
 	}
 	if q.holders != nil || c.op == opHolder {
 		t.applyToHolders(q, &c)

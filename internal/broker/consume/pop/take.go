@@ -36,6 +36,7 @@ type taking struct {
 	unfinished bool // see outcome
 	noMemory   bool // a message did not fit into request.memory
 	allowed    int  // messages in the response: request.limit, or fewer
+	share      int  // see portion
 	byKey      bool // see request.ordersByKey
 	tookFIFO   bool // the last read without order has found a FIFO message
 	*buffers
@@ -62,29 +63,41 @@ func (b *buffers) release() {
 }
 
 // take tries to take messages. The pop is answered when their leases are committed, so that its handles are valid at every later master.
-func (s *Service) take(p *poll, c settings, grant permit.Grant) outcome {
+func (s *Service) take(p *poll, c settings, grant permit.Grant, part portion) outcome {
+	if part.reserved > 0 {
+		defer p.worker.Settle(part.reserved)
+	}
 	if err := s.admitPop(); err != nil {
 		p.end(err)
 		return answered
 	}
 	now := s.d.Now()
 	t := &taking{Service: s, request: p.request, broker: s.d.Broker(), buffers: bufferPool.Get().(*buffers),
-		demand: demand{ordered: p.ordered, attempt: p.attempt, retries: c.group.RetryLimit(), popTime: now, visibleAt: now + p.invisible}}
+		demand: demand{ordered: p.ordered, attempt: p.attempt, retries: c.group.RetryLimit(), popTime: now, visibleAt: now + p.invisible,
+			worker: p.worker}}
 	defer t.buffers.release()
 	t.result.PopTime, t.result.InvisibleTime = now, p.invisible
 	t.result.ReviveQueue = p.reviveQueue()
 	t.grant = grant
-	t.allowed = grant.Count
+	t.allowed, t.share = part.most, part.share
 	if grant.Verdict == permit.Limited {
 		p.pause = grant.RetryAfter
 	}
 	var repeated *queue
 	if t.byKey = p.ordersByKey(c); t.byKey {
-		t.demand.attempt, repeated = "", s.repeatedIn(p.request) // the id stands for one key, not for all leases of the queue
+		t.demand.attempt = "" // the id stands for one key, not for all leases of the queue
+	}
+	if t.byKey || p.repeats {
+		repeated = s.repeatedIn(p.request, t.byKey)
 	}
 	// A pop that is held back visits its queues, too. That starts the group in them, and counts the waiting messages.
 	failed := t.takeFromAll(c, repeated)
 	t.grant.Delivered(len(t.result.Messages))
+	if n := len(t.result.Messages); n > 0 && n < p.limit && (p.prefetch == 0 || p.worker.Held() < p.prefetch) {
+		s.polls.expect(p, false)
+	} else {
+		s.polls.dismiss(p)
+	}
 	s.saveMoved()
 	p.pause = max(p.pause, t.retryAfter)
 	switch {
@@ -102,6 +115,9 @@ func (s *Service) take(p *poll, c settings, grant permit.Grant) outcome {
 		p.memory.Release()
 		return unfinished
 	default:
+		if part.reserved > 0 { // For example, the queue waits for a lane.
+			p.claimAt = time.Now().Add(max(p.pause, claimPause))
+		}
 		p.memory.Release()
 		return nothing
 	}
@@ -198,7 +214,7 @@ func (t *taking) takeFrom(from source) (err error) {
 	_, end := t.d.Store.QueueRange(from.topic, from.id)
 	if cursor >= end && !leased {
 		t.drained(from, cursor)
-	} else if t.room() > 0 {
+	} else if t.room() > 0 && len(t.result.Messages) < t.share {
 		if err = t.lockReading(q, cursor); err == nil {
 			messages := len(t.result.Messages)
 			size := len(t.body)

@@ -32,13 +32,16 @@ func (r *request) ordersByKey(c settings) bool {
 	return r.ordered && c.group.OrdersByKey() && !protocol.IsLMQ(r.topic)
 }
 
-// repeatedIn returns the queue from which a pop with the same attempt id has taken a key, or nil.
-func (s *Service) repeatedIn(r *request) *queue {
+// repeatedIn returns the queue from which a pop with the same attempt id has taken a key, or without byKey any message. Otherwise it returns nil.
+func (s *Service) repeatedIn(r *request, byKey bool) *queue {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if sub := s.table.subscriptions[r.name]; sub != nil && r.attempt != "" {
 		for _, q := range sub.queues {
-			if q.keys != nil && q.keys.byAttempt[r.attempt] != nil {
+			if byKey && q.keys != nil && q.keys.byAttempt[r.attempt] != nil {
+				return q
+			}
+			if !byKey && q.attempt == r.attempt && q.leases.count > 0 {
 				return q
 			}
 		}
@@ -85,9 +88,11 @@ func (t *taking) readByKey(q *queue, from source) (cursor int64, err error) {
 
 func (t *taking) planKeysLocked(q *queue) []lease {
 	free := t.table.freeKeys(q, t.request.attempt, t.demand.retries, t.d.Now())
-	if t.oneKey && len(free) > 1 {
-		free = free[:1]
+	keys := max(t.share-len(t.result.Messages), 1)
+	if t.oneKey {
+		keys = 1
 	}
+	free = free[:min(len(free), keys)]
 	return q.firstLeases(free, t.room(), t.demand.retries, t.d.Now())
 }
 

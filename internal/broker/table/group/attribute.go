@@ -56,5 +56,8 @@ func applyAttributes(before *Config, changes map[string]string) (map[string]stri
 		return nil, fmt.Errorf("a lite group cannot have %s=all: use one lite group for each receiver",
 			protocol.AttrDeliverTo)
 	}
+	if (&Config{Attributes: after}).Prefetch() > 0 && after["lite.bind.topic"] != "" {
+		return nil, fmt.Errorf("a lite group cannot have %s: limit the lite topics of a client with lite.sub.client.quota", protocol.AttrPrefetch)
+	}
 	return after, nil
 }

@@ -44,6 +44,7 @@ type GroupPage struct {
 	Retries       int32           `json:"retries" doc:"maximum number of times that a failed message is delivered again before it becomes a dead letter; classic push consumers use their own maxReconsumeTimes instead"`
 	Enabled       bool            `json:"enabled" doc:"false if consumption is disabled in the settings of the group"`
 	OrderBy       string          `json:"orderBy,omitempty" enum:"queue|key" doc:"whether an unacknowledged message holds back its whole queue or only messages with the same key; present only for ordered groups"`
+	Prefetch      int             `json:"prefetch,omitempty" doc:"most unacknowledged messages that a member which pops may hold; absent without the attribute member.prefetch"`
 	Resets        []*watch.Reset  `json:"resets" doc:"the last offset reset in each topic, the newest first; only resets made through this console since it started"`
 	Throttled     int64           `json:"throttledAt,omitempty" doc:"quota of the group, in messages per second; present only while the quota slows the group down"`
 	BehindParents int64           `json:"waitingForParents,omitempty" doc:"messages in the new queues of ordered topics that wait until the group has finished the earlier queues"`
@@ -127,6 +128,7 @@ func ShowGroup(ctx context.Context, c *api.Call, in *groupQuery) (*GroupPage, er
 	}
 	for _, cfg := range configs {
 		p.Retries, p.Enabled = cfg.RetryMaxTimes, cfg.ConsumeEnable
+		p.Prefetch = max(p.Prefetch, cfg.Prefetch())
 		if cfg.ConsumeMessageOrderly {
 			p.OrderBy = cmp.Or(cfg.Attributes[protocol.AttrOrderBy], protocol.OrderByQueue)
 		}
