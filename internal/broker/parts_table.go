@@ -118,6 +118,9 @@ func (b *Broker) openTopics(d *Deps, dir string) (err error) {
 		Limit:      func() int { return b.cfg.Load().Topics.AutoCreateLimit },
 		AllowMixed: func() bool { return b.cfg.Load().Topics.MixedMessageType },
 		Known: func(name string) (*protocol.TopicConfig, error) {
+			if err := b.limits.CheckAutoCreation(name); err != nil {
+				return nil, err
+			}
 			return b.sharing.Master.KnownTopic(name, b.view.HasOrderlyGroup)
 		},
 		Admit: func(c *protocol.TopicConfig) error {
@@ -153,7 +156,7 @@ func (b *Broker) openGroups(d *Deps, dir string) (err error) {
 		Logger:       b.log,
 		AutoCreate:   func() bool { return b.cfg.Load().Groups.AutoCreate },
 		Limit:        func() int { return b.cfg.Load().Groups.AutoCreateLimit },
-		Reserved:     b.reservedForLane,
+		Reserved:     func(name string) bool { return b.reservedForLane(name) || b.limits.CheckAutoCreation(name) != nil },
 		CreateSystem: func() bool { return b.cfg.Load().Groups.CreateSystem },
 		LMQ:          cfg.Store.LMQ.Enable,
 		Record:       func(change []byte) { b.state.Term().Write(statelog.Group, change) },

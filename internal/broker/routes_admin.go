@@ -18,6 +18,12 @@ import (
 // adminRoutes returns the routes for the requests of administration tools and of slaves.
 func (b *Broker) adminRoutes(h *handlers) []router.Route {
 	namespaces := admin.NamespaceHandler{Limits: b.limits, RequireFinished: b.requireFinishedForMetadata}
+	deletion := admin.NamespaceDeletion{
+		Removals:        b.newRemovals(),
+		Limits:          b.limits,
+		Retries:         b.retries,
+		RequireFinished: b.requireFinishedForMetadata,
+	}
 	sizes := &admin.SizeHandler{Stats: h.stats, Tiers: b.tier, Timed: timedsize.New(b.store)}
 	routes := []router.Route{
 		{
@@ -31,6 +37,18 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 			Name:   "limit namespace",
 			Access: router.Update.On(router.Cluster),
 			Handle: namespaces.Limit,
+		},
+		{
+			Code:   protocol.GetNamespaceContents,
+			Name:   "get namespace contents",
+			Access: router.Get.On(router.Cluster).AtMaster(),
+			Handle: deletion.Contents,
+		},
+		{
+			Code:   protocol.DeleteNamespace,
+			Name:   "delete namespace",
+			Access: router.Manage.On(router.Cluster),
+			Handle: deletion.Mark,
 		},
 		{
 			Code:   protocol.UpdateAndCreateTopic,

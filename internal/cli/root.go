@@ -206,12 +206,16 @@ func addNamespaces(root *cobra.Command) {
 	paths := []string{
 		"produce", "consume", "message get", "message browse", "message trace", "message resend", "message consume",
 		"message search", "dlq", "transaction", "timer", "topic", "group", "offset", "client",
-		"acl grant", "acl revoke", "acl check", "quota", "namespace list", "status",
+		"acl grant", "acl revoke", "acl check", "quota", "namespace list", "status", "user list",
 	}
 	for _, path := range paths {
 		cmd, _, _ := root.Find(strings.Fields(path))
 		command.AcceptKafkaNames(cmd)
 		command.AddNamespace(cmd)
+	}
+	for _, path := range []string{"namespace", "user confine"} {
+		cmd, _, _ := root.Find(strings.Fields(path))
+		command.AboutNamespaces(cmd)
 	}
 }
 

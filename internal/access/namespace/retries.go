@@ -23,6 +23,16 @@ func OnlyLooksInside(topic string, groups []string) bool {
 	return len(groups) > 0 && !slices.ContainsFunc(groups, inside)
 }
 
+// OwnsAlone reports whether a topic or group belongs to a namespace, and holds nothing of a group outside of it. groupsOf
+// returns the owners of a retry topic. Unlike in Contains, the empty namespace has no names.
+func OwnsAlone(namespace, name string, groupsOf func(topic string) []string) bool {
+	if namespace == "" || OfName(name) != namespace {
+		return false
+	}
+	outside := func(group string) bool { return OfName(group) != namespace }
+	return !Ambiguous(name) || !slices.ContainsFunc(groupsOf(name), outside)
+}
+
 // lists reports whether a list for the client includes a topic or group.
 func (t *translation) lists(name string) bool {
 	if !Contains(t.namespace, name) {

@@ -27,6 +27,11 @@ const (
 	Again        Kind = "again"   // messages that a group consumes again
 	Resend       Kind = "resend"  // dead letters to resend
 	Resent       Kind = "resent"  // dead letters that were resent before
+	Topics       Kind = "topics"
+	Groups       Kind = "groups"
+	Readers      Kind = "readers" // groups that stay, and lose a topic
+	Users        Kind = "users"
+	Quotas       Kind = "quotas"
 )
 
 // Item is a count in a plan.

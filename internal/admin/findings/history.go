@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 )
 
 const (
@@ -228,6 +230,15 @@ func (h History) With(other History) History {
 	}
 	slices.SortStableFunc(all, bySince)
 	return all.trimmed()
+}
+
+// WithoutDeleted returns the history without the entries of deleted namespaces that began before the deletion. deletedAt
+// returns the time of a namespace's last deletion, or the zero time. With keepOpen, the entries that last stay.
+func (h History) WithoutDeleted(deletedAt func(namespace string) time.Time, keepOpen bool) History {
+	return slices.DeleteFunc(slices.Clone(h), func(e Episode) bool {
+		name := namespace.OfName(e.Subject)
+		return name != "" && e.In(name) && e.Since.Before(deletedAt(name)) && (!keepOpen || !e.Until.IsZero())
+	})
 }
 
 // From returns the entries in a namespace that last, or that have ended since a time. The zero time selects only the former.

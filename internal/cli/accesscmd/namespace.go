@@ -23,10 +23,10 @@ import (
 func NewNamespace() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "namespace",
-		Short:   "Show what namespaces use, and limit it",
+		Short:   "Show, limit and delete namespaces",
 		Example: "  goddard namespace limit test --retention 7d --topics 50 --queues 400\n  goddard namespace list",
 	}
-	cmd.AddCommand(newNamespaceList(), newNamespaceDescribe(), newNamespaceLimit())
+	cmd.AddCommand(newNamespaceList(), newNamespaceDescribe(), newNamespaceLimit(), newNamespaceDelete())
 	return cmd
 }
 

@@ -47,6 +47,9 @@ func newUserList() *cobra.Command {
 			noticeUnasked(a, use)
 			rows := render.Table{Head: []string{"USER", "ROLE", "STATE", "ENTRIES", "KEYS", "LAST USE"}}
 			for _, u := range users {
+				if own, _ := u.Confinement(); own != cmp.Or(command.NamespaceOf(cmd), own) {
+					continue
+				}
 				if f.Output.Value == "json" {
 					if err := render.PrintJSON(cmd.OutOrStdout(), jsonWithUse(u, use)); err != nil {
 						return err

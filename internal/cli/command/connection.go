@@ -44,6 +44,8 @@ type Connection struct {
 	otherUser    bool               // the environment names a user who is not the one of the context
 	attempt      *Attempt           // nil unless AddTo was called
 	variables    variables
+
+	askedForNamespaces bool // see WarnIfNamespacesOff
 }
 
 // AddTo adds --nameserver and --context. See chosenCluster for their precedence and their default.
@@ -68,9 +70,12 @@ func (c *Connection) AddTo(cmd *cobra.Command) {
 			return err
 		}
 		if cluster := cmd.Flags().Lookup("cluster"); cluster != nil && !cluster.Changed && named.Cluster != "" {
-			return cluster.Value.Set(named.Cluster)
+			err = cluster.Value.Set(named.Cluster)
 		}
-		return nil
+		if NamespaceOf(cmd) != "" || cmd.Annotations[aboutNamespaces] != "" {
+			c.WarnIfNamespacesOff(cmd)
+		}
+		return err
 	}
 }
 

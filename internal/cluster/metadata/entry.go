@@ -24,6 +24,8 @@ const (
 	Quotas    Kind = "quota"   // see package access/quota
 
 	NamespaceLimits Kind = "namespace-limits" // key: a namespace; see package namespacelimit
+
+	DeletedNamespaces Kind = "deleted-namespace" // key: a namespace; value: DeletedNamespace
 )
 
 // Kinds that describe the running consoles, see package console/shared. Backups leave them out, so that a restore
@@ -42,7 +44,7 @@ const Authority Kind = "ca"
 // Public reports whether entries of a kind may be sent to clients. All other kinds are secret.
 func Public(kind Kind) bool {
 	switch kind {
-	case Topics, Groups, Settings, KeyValues, Resends, Quotas, NamespaceLimits:
+	case Topics, Groups, Settings, KeyValues, Resends, Quotas, NamespaceLimits, DeletedNamespaces:
 		return true
 	}
 	return false

@@ -133,6 +133,7 @@ func Operations() []*api.Operation {
 		api.Operate("GET /namespaces/{name}", account.Viewer, "show the usage of a namespace", accessops.ShowNamespace).ShownBy("namespace"),
 		api.Operate("GET /namespaces", account.Viewer, "list namespaces", accessops.ListNamespaces).ShownBy("namespaces"),
 		api.Operate("PUT /namespace-limits", account.Manager, "limit a namespace", accessops.LimitNamespace),
+		api.Operate("DELETE /namespaces/{name}", account.Manager, "delete a namespace", accessops.DeleteNamespace),
 		api.Operate("GET /quotas", account.Viewer, "list quotas", accessops.ListQuotas).ShownBy("quotas"),
 		api.Operate("PUT /quotas", account.Manager, "set a quota", accessops.SetQuota),
 		api.Operate("DELETE /quotas", account.Manager, "delete a quota", accessops.DeleteQuota),

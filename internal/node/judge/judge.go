@@ -118,7 +118,7 @@ func (j *Judge) current() state {
 func (j *Judge) judge(s *state, facts *findings.Facts) {
 	now := j.d.Now().UTC().Truncate(time.Second)
 	s.list = findings.Date(findings.Judge(facts), s.history, true, now)
-	next, changes := s.history.Observe(s.list, facts.Blind(), now)
+	next, changes := s.history.WithoutDeleted(j.deletedAt, true).Observe(s.list, facts.Blind(), now)
 	s.unsaved = s.unsaved || !s.history.SameExceptCauses(next) // New causes are stored with the next change.
 	s.history = next
 	for _, c := range changes {
@@ -136,7 +136,13 @@ func (j *Judge) judge(s *state, facts *findings.Facts) {
 
 // Report returns the history for a query, and whether this server keeps it current.
 func (j *Judge) Report(q findings.Query) findings.Report {
-	return findings.Report{Judges: j.d.IsJudge(), History: j.current().history.From(q.From, "")}
+	history := j.current().history.WithoutDeleted(j.deletedAt, false)
+	return findings.Report{Judges: j.d.IsJudge(), History: history.From(q.From, "")}
+}
+
+func (j *Judge) deletedAt(namespace string) time.Time {
+	deletion, _ := j.d.Metadata.DeletedNamespace(namespace)
+	return deletion.Finished
 }
 
 var findingsDesc = prometheus.NewDesc("goddard_findings",

@@ -46,3 +46,26 @@ func TestEventSaysWhenItsFindingBegan(t *testing.T) {
 		t.Errorf("the judge has logged:\n%s", &log)
 	}
 }
+
+func TestFindingsGoWithTheirNamespace(t *testing.T) {
+	t.Parallel()
+	now := time.Now()
+	ended := func(group string, age time.Duration) findings.Episode {
+		return findings.Episode{Kind: findings.NoMembers, Scope: findings.OfGroup, Subject: group, Since: now.Add(-age), Until: now}
+	}
+	history := findings.History{ended("media%old", time.Hour), ended("media2%old", time.Hour), ended("media%new", time.Second)}
+	store := metadata.InMemory()
+	_, err := store.Change(t.Context(), metadata.Put(metadata.Findings, historyKey, history),
+		metadata.Put(metadata.DeletedNamespaces, "media", metadata.DeletedNamespace{Finished: now.Add(-time.Minute)}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	j := New(Deps{Logger: slog.New(slog.DiscardHandler), Now: time.Now, Metadata: store, IsJudge: func() bool { return true }})
+	if shown := j.Report(findings.Query{From: now.Add(-time.Hour)}).History; len(shown) != 2 || shown[0].Subject != "media2%old" {
+		t.Errorf("the report has %+v", shown)
+	}
+	j.Round(t.Context(), func(context.Context) *findings.Facts { return &findings.Facts{} })
+	if e, _ := store.Get(metadata.Findings, historyKey); strings.Contains(string(e.Value), "media%old") {
+		t.Errorf("the stored history is %s", e.Value)
+	}
+}

@@ -242,6 +242,8 @@ var requestNames = map[int32]string{
 	ChangeQuota:                          "CHANGE_QUOTA",
 	ListNamespaces:                       "LIST_NAMESPACES",
 	LimitNamespace:                       "LIMIT_NAMESPACE",
+	DeleteNamespace:                      "DELETE_NAMESPACE",
+	GetNamespaceContents:                 "GET_NAMESPACE_CONTENTS",
 	FindCopies:                           "FIND_COPIES",
 	GetMessageState:                      "GET_MESSAGE_STATE",
 	SkipMessages:                         "SKIP_MESSAGES",

@@ -243,6 +243,8 @@ const (
 	ChangeQuota                          int32 = 900301 // sent from admin to broker (Goddard only)
 	ListNamespaces                       int32 = 902150 // sent from admin to broker (Goddard only)
 	LimitNamespace                       int32 = 902151 // sent from admin to broker (Goddard only)
+	DeleteNamespace                      int32 = 902158 // sent from admin to broker (Goddard only)
+	GetNamespaceContents                 int32 = 902159 // sent from admin to broker (Goddard only)
 	GetGroupDemand                       int32 = 900302 // sent from broker to another group's master (Goddard only)
 	ReadAuditLog                         int32 = 900310 // sent from admin to broker or name server (Goddard only)
 	EndLongPolls                         int32 = 900021 // sent from proxy, listener or replica to broker (Goddard only)

@@ -58,6 +58,11 @@ var contractCases = map[string]contractCase{
 	"DeleteGroup": {ofGroup: true, grows: true, of: func(_ *contractRig, n int32) change.Change {
 		return &change.DeleteGroup{Group: "G", Offsets: n == 1}
 	}},
+	"DeleteNamespace": {of: func(c *contractRig, n int32) change.Change { // See also TestAnswerCoversOnlyTheShownNamespace.
+		name := fmt.Sprint("team", n)
+		c.ask(topicadmin.TopicRequest(protocol.NewTopicConfig(name + "%T")))
+		return &change.DeleteNamespace{Namespace: name}
+	}},
 	"DeleteOffsets": {ofTopic: true, ofGroup: true, grows: true, of: func(_ *contractRig, n int32) change.Change {
 		return &change.DeleteOffsets{Group: "G", Topic: pick(n, "T", "other")}
 	}},

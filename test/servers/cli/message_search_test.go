@@ -14,12 +14,13 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/cli"
+	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 )
 
 func TestMessageSearch(t *testing.T) {
 	t.Parallel()
-	c := testcluster.Start(t, testcluster.Config{})
+	c := testcluster.Start(t, testcluster.Config{Broker: func(c *broker.Config) { c.Topics.Namespaces = true }})
 	must(t, c, "", "topic", "create", "orders", "test%orders", "--queues", "1")
 	must(t, c, "", "produce", "orders", `{"id":1}`, `{"id":2}`)
 	must(t, c, "", "produce", "orders", `{"id":3}`, "--tag", "paid", "-p", "price=5", "--keys", "k")

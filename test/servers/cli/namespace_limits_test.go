@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -43,7 +44,7 @@ func TestNamespaceLimitsBindAConfinedUser(t *testing.T) {
 
 func TestNamespaceLimitsReachSlaves(t *testing.T) {
 	t.Parallel()
-	c := testcluster.Start(t, testcluster.Config{Slaves: 1})
+	c := testcluster.Start(t, testcluster.Config{Slaves: 1, Broker: func(c *broker.Config) { c.Topics.Namespaces = true }})
 	must(t, c, "", "namespace", "limit", "test", "--topics", "77", "--stored-bytes", "4711")
 	must(t, c, "", "quota", "set", "--namespace", "test", "--messages", "5")
 	conn := dialAs(t, c.Slaves[0].Addr, signing.Credentials{})

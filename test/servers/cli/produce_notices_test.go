@@ -9,12 +9,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 )
 
 func TestProduceSaysWhenItCreatesATopic(t *testing.T) {
 	t.Parallel()
-	c := testcluster.Start(t, testcluster.Config{})
+	c := testcluster.Start(t, testcluster.Config{Broker: func(c *broker.Config) { c.Topics.Namespaces = true }})
 	must(t, c, "", "topic", "create", "orders")
 	for _, step := range []struct{ args, created string }{
 		{"orders a", ""},

@@ -127,7 +127,7 @@ func (s *copySearch) search(ctx context.Context, topic string) error {
 			r := &records[i]
 			before = min(before, r.PhysicalOffset)
 			c := protocol.CopyOf(r)
-			if s.isReplaced(r) || !s.selects(c.Origin) || (c.Group != "" && !s.maySee(c.Group)) {
+			if s.Topics.Outlives(r) || !s.selects(c.Origin) || (c.Group != "" && !s.maySee(c.Group)) {
 				continue
 			}
 			left--

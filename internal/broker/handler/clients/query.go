@@ -132,18 +132,12 @@ func (h *QueryHandler) withoutReplaced(records []byte) []byte {
 		if err != nil { // the store has decoded them before
 			return append(kept, records...)
 		}
-		if !h.isReplaced(&r) {
+		if !h.Topics.Outlives(&r) {
 			kept = append(kept, records[:n]...)
 		}
 		records = records[n:]
 	}
 	return kept
-}
-
-// isReplaced reports whether the topic of a record was deleted and created again.
-func (h *QueryHandler) isReplaced(r *message.Record) bool {
-	t := h.Topics.GetBytes(r.Topic)
-	return t != nil && r.PhysicalOffset < t.Since && !h.Topics.IsSystem(t.TopicName)
 }
 
 // reserveRead adds the bytes that a handler on a pool is about to read to memory. The error wraps budget.ErrNoMemory.

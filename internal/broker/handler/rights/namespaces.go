@@ -52,12 +52,18 @@ func (c *storedCheck) checkNamespace(x *remoting.Exchange, name string, inline b
 		_, err = message.DecodeRecord(encoded, &record, false)
 	}
 	switch {
-	case err == nil && namespace.Holds(name, &record):
+	case err == nil && namespace.Holds(name, &record) && !c.readsDeleted(&record):
 		return nil
 	case err != nil && c.hasLeftLog(offset) && !errors.Is(err, store.ErrNoMessage):
 		return unreadableNow(offset)
 	}
 	return protocol.Errorf(protocol.SystemError, "%s, %d", protocol.ErrNoMessageAt, offset)
+}
+
+// readsDeleted reports whether the request would return or copy a message of a deleted topic. That message may be from an
+// earlier team with the same namespace.
+func (c *storedCheck) readsDeleted(r *message.Record) bool {
+	return c.actions == auth.Sub && c.topics.Outlives(r)
 }
 
 // needNamespace requires a right to the topics of the namespace that a request names, or else to all topics.

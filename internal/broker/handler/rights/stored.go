@@ -102,6 +102,7 @@ func (e Enforcer) WithRights(routes []router.Route) []router.Route {
 			storedAccess: access,
 			gate:         e.Gate,
 			store:        e.Store,
+			topics:       e.Topics,
 			locate:       e.Transactions.Locate,
 			request:      protocol.CodeName(r.Code),
 		}
@@ -125,8 +126,9 @@ func (e Enforcer) WithRights(routes []router.Route) []router.Route {
 // has its own storedCheck.
 type storedCheck struct {
 	storedAccess
-	gate  router.Gate
-	store *store.Store
+	gate   router.Gate
+	store  *store.Store
+	topics *topic.Table
 	// locate translates the physical offset in a request to the message's current physical offset. The two differ only
 	// for the half message of an open transaction, which the broker may have copied to a later position in the log.
 	locate  func(physicalOffset int64) int64
@@ -181,7 +183,8 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 		k.Message(c.actions, &record)
 		own := k.Confinement()
 		err := k.End()
-		if own != "" && protocol.HasCode(err, protocol.NoPermission) && !namespace.Holds(own, &record) {
+		foreign := protocol.HasCode(err, protocol.NoPermission) && !namespace.Holds(own, &record)
+		if own != "" && (foreign || c.readsDeleted(&record)) {
 			// The usual refusal would name a topic of another tenant.
 			return protocol.Errorf(protocol.NoPermission, "you are confined to the namespace %s, which has no message at the offset %d", own, offset)
 		}

@@ -21,7 +21,7 @@ import (
 // copiedKinds is the metadata that a mirror copies. Topics and groups come with the tables, and each first master imports them.
 var copiedKinds = []metadata.Kind{
 	auth.Users, auth.Passwords, metadata.Settings, metadata.KeyValues, metadata.Resends, metadata.Quotas,
-	metadata.NamespaceLimits, metadata.Authority,
+	metadata.NamespaceLimits, metadata.DeletedNamespaces, metadata.Authority,
 }
 
 func copiedEntries(s *metadata.Store) (entries []metadata.Entry) {
