@@ -22,7 +22,8 @@ func (n *node) openDiagnostics() {
 	gate.Key = n.key
 	n.diagnostics = diagnostics.New(diagnostics.Deps{
 		Events: n.history.Log, Metrics: n.gatherer, Gate: gate, HasBrokers: n.cfg.Broker != nil, RemotePprof: n.cfg.RemotePprof,
-		Now: n.now, Describe: n.describe, Settings: n.currentSettings, Unready: n.health.reasons, Findings: n.reportFindings,
+		Metadata: n.metadata,
+		Now:      n.now, Describe: n.describe, Settings: n.currentSettings, Unready: n.health.reasons, Findings: n.reportFindings,
 		Call: func(ctx context.Context, addr string, req *remoting.Command) (*remoting.Command, error) {
 			client := remoting.NewClient(nil, n.key.Dial, wire) // requests are rare, and an old connection may lead to a lost machine
 			defer func() { _ = client.Close() }()

@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/goddard-mq/goddard/internal/access/namespace"
 )
 
 const (
@@ -236,8 +234,7 @@ func (h History) With(other History) History {
 // returns the time of a namespace's last deletion, or the zero time. With keepOpen, the entries that last stay.
 func (h History) WithoutDeleted(deletedAt func(namespace string) time.Time, keepOpen bool) History {
 	return slices.DeleteFunc(slices.Clone(h), func(e Episode) bool {
-		name := namespace.OfName(e.Subject)
-		return name != "" && e.In(name) && e.Since.Before(deletedAt(name)) && (!keepOpen || !e.Until.IsZero())
+		return e.Since.Before(deletedAt(e.owner())) && (!keepOpen || !e.Until.IsZero())
 	})
 }
 

@@ -46,6 +46,11 @@ func (s *Service) clusterActivity(x *remoting.Exchange, q diagnosis.ActivityQuer
 	if delegate != nil {
 		q.Namespace, _ = delegate.Confinement()
 	}
+	if q.Namespace != "" { // What happened before a deletion is the activity of another team.
+		if deletion, _ := s.d.Metadata.DeletedNamespace(q.Namespace); deletion.Finished.After(q.From) {
+			q.From = deletion.Finished
+		}
+	}
 	found, err := s.gather(x.Context(), diagnosis.Query{Cluster: q.Cluster})
 	if err != nil {
 		return nil, err

@@ -15,6 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/admin/diagnosis"
 	"github.com/goddard-mq/goddard/internal/admin/findings"
+	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/observe/events"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -42,6 +43,7 @@ type Deps struct {
 	Events      *events.Log
 	Metrics     prometheus.Gatherer
 	Gate        router.Gate
+	Metadata    *metadata.Store
 	Call        diagnosis.Call // with the rights of a server
 	HasBrokers  bool           // or may get some
 	RemotePprof bool

@@ -54,6 +54,9 @@ func TestFindingsGoWithTheirNamespace(t *testing.T) {
 		return findings.Episode{Kind: findings.NoMembers, Scope: findings.OfGroup, Subject: group, Since: now.Add(-age), Until: now}
 	}
 	history := findings.History{ended("media%old", time.Hour), ended("media2%old", time.Hour), ended("media%new", time.Second)}
+	full := ended("media", time.Hour)
+	full.Scope = findings.OfNamespace
+	history = append(history, full)
 	store := metadata.InMemory()
 	_, err := store.Change(t.Context(), metadata.Put(metadata.Findings, historyKey, history),
 		metadata.Put(metadata.DeletedNamespaces, "media", metadata.DeletedNamespace{Finished: now.Add(-time.Minute)}))

@@ -38,6 +38,7 @@ func TestNextTeamSeesNothingOfADeletedNamespace(t *testing.T) {
 	if resp := dialAs(t, g.says["broker"], old).request(protocol.ViewMessageByID, "offset=%d", offset); resp.Code != protocol.Success {
 		t.Errorf("the team cannot view its message: %+v", resp)
 	}
+	g.expect(old, "consume media%clips", true, "plain")
 	g.expect(old, "message trace --key k --namespace media", true, "clips")
 	if users := g.do("user list --namespace media"); !strings.Contains(users, "cutter") || strings.Contains(users, "neighbour") {
 		t.Errorf("the users of the namespace:\n%s", users)
@@ -65,6 +66,10 @@ func TestNextTeamSeesNothingOfADeletedNamespace(t *testing.T) {
 	}
 
 	next := g.keys("user confine editor media --role admin")
+	g.expect(g.admin, "user activity cutter --from 1h", true, "clips")
+	if _, text := g.as(next, "user activity cutter --from 1h"); strings.Contains(text, "clips") {
+		t.Errorf("the next team sees the activity:\n%s", text)
+	}
 	conn := dialAs(t, g.says["broker"], next)
 	for _, step := range []string{"group create media%cut", "topic create media%clips -q 1"} {
 		g.expect(next, step, true, "")

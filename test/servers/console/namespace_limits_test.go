@@ -64,3 +64,18 @@ func TestConfinedUserSeesOnlyItsOwnUsage(t *testing.T) {
 		}
 	}
 }
+
+func TestNamespaceIsDeletedInTheConsole(t *testing.T) {
+	t.Parallel()
+	r, _ := startConfined(t)
+	r.must("POST", "/topics", map[string]any{"name": "test%orders", "queues": 1}, nil)
+	eve := visitor{r, "Authorization", "Basic " + base64.StdEncoding.EncodeToString([]byte("eve:"+confinedPassword))}
+	eve.expect("DELETE /api/v1/namespaces/test?confirm=yes", "", 403, "")
+	if status, text := r.call("DELETE", "/namespaces/test", nil, nil); status != http.StatusConflict || !strings.Contains(text, "1 (eve)") {
+		t.Errorf("without an answer: %d %s", status, text)
+	}
+	r.must("DELETE", "/namespaces/test?confirm=yes", nil, nil)
+	if _, text := r.call("GET", "/namespaces", nil, nil); strings.Contains(text, `"test"`) {
+		t.Errorf("the namespaces are %s", text)
+	}
+}
