@@ -26,6 +26,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/routing/route"
+	"github.com/goddard-mq/goddard/internal/transport/bornhost"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -251,6 +252,7 @@ func (a *asyncSend) writeAlone() {
 	ctx := a.call.ctx
 	conn := a.trip.conn
 	a.request = a.out.request(a.queue)
+	bornhost.SetFromContext(ctx, &a.request)
 	a.refs.Store(2)
 	id, err := conn.Begin(a.p.cfg.cluster.credentials.sign(&a.request), a.attemptDeadline, a.onAnswer)
 	if err != nil {

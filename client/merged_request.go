@@ -7,10 +7,12 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"net/netip"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/transport/bornhost"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/multisend"
@@ -28,6 +30,8 @@ type mergedRequest struct {
 	// route, the topic and the connection.
 	first *asyncSend
 	room  int // the number of bytes that are left for further messages
+	// bornHost is the client for which the console sends all these messages, or the zero value.
+	bornHost netip.AddrPort
 
 	*mergedSends // nil while there is only one message
 
@@ -109,7 +113,10 @@ func mergedSize(properties, body []byte) int {
 }
 
 // accepts reports whether a message for the same route, broker and connection can join the request.
-func (r *mergedRequest) accepts(size int, noWait bool) bool {
+func (r *mergedRequest) accepts(ctx context.Context, size int, noWait bool) bool {
+	if host, _ := bornhost.FromContext(ctx); host != r.bornHost {
+		return false
+	}
 	// Do not mix messages with and without NoWait. All messages of a request share one response, so those with NoWait
 	// could have to wait until the others are flushed to disk.
 	return size <= r.room && noWait == r.first.noWait
@@ -194,6 +201,9 @@ func (r *mergedRequest) write() {
 		Topic:         first.out.header.Topic,
 		BrokerName:    readOnly(first.queue.Broker),
 	}}
+	if r.bornHost.IsValid() {
+		bornhost.Set(req, r.bornHost)
+	}
 	if _, err := first.trip.conn.Begin(first.p.cfg.cluster.credentials.sign(req), deadline, r.answered); err != nil {
 		r.end()
 		r.detachAll(r.sends, (*asyncSend).resumeUnsent)

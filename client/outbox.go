@@ -6,6 +6,7 @@ package client
 import (
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/transport/bornhost"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
@@ -44,12 +45,13 @@ type burst struct {
 // add queues a message whose queue and connection are chosen. The caller must not use a afterwards.
 func (b *outbox) add(a *asyncSend) {
 	r := b.open[a.queue.Broker]
-	joins := r != nil && r.first.trip.conn == a.trip.conn && r.first.route == a.route && r.accepts(a.mergedSize, a.noWait)
+	joins := r != nil && r.first.trip.conn == a.trip.conn && r.first.route == a.route && r.accepts(a.call.ctx, a.mergedSize, a.noWait)
 	if !joins {
 		if r != nil {
 			r.room = 0 // A later message in r would overtake a.
 		}
 		r = &mergedRequest{box: b, first: a}
+		r.bornHost, _ = bornhost.FromContext(a.call.ctx)
 		if offer := b.offers[a.queue.Broker]; offer.conn == a.trip.conn.ID() && a.mergedSize != unmergeable {
 			r.room = offer.bytes - a.mergedSize
 		}
@@ -75,7 +77,7 @@ func (b *outbox) add(a *asyncSend) {
 // extendBurst adds a message that has no queue yet to the current burst, if it fits. It reports whether it did.
 func (b *outbox) extendBurst(s *mergedSend, properties []byte, size int, noWait bool) bool {
 	r := b.burst.request
-	if r == nil || !r.accepts(size, noWait) {
+	if r == nil || !r.accepts(s.call.ctx, size, noWait) {
 		b.endBurst()
 		return false
 	}

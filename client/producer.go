@@ -243,9 +243,7 @@ func (p *Producer) sendAndWait(ctx context.Context, m *Message, q Queue) (SendRe
 	concurrent := p.waitingSends.Add(1)
 	defer p.waitingSends.Add(-1)
 	if q == (Queue{}) && p.mergesSend(int(concurrent)) {
-		if _, relayed := bornhost.FromContext(ctx); !relayed { // A merged request has one born host.
-			return p.sendMerged(ctx, m)
-		}
+		return p.sendMerged(ctx, m)
 	}
 	o, err := p.cfg.outgoing(m, time.Now())
 	if err != nil {
@@ -531,9 +529,7 @@ func (p *Producer) sendOnce(
 		t.begin = time.Now()
 	}
 	req := o.command(q)
-	if host, relayed := bornhost.FromContext(ctx); relayed {
-		bornhost.Set(req, host)
-	}
+	bornhost.SetFromContext(ctx, req)
 	resp, err := p.s.finishTrip(ctx, deadline, t, req)
 	addr := t.addr
 	took := time.Since(t.begin)

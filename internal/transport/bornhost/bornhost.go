@@ -40,6 +40,13 @@ func NewContext(ctx context.Context, client netip.AddrPort) context.Context {
 	return context.WithValue(ctx, contextKey{}, client)
 }
 
+// SetFromContext calls Set with the client that was passed to NewContext, if there is one.
+func SetFromContext(ctx context.Context, req *remoting.Command) {
+	if client, ok := FromContext(ctx); ok {
+		Set(req, client)
+	}
+}
+
 // FromContext returns the client that was passed to NewContext.
 func FromContext(ctx context.Context) (client netip.AddrPort, ok bool) {
 	client, ok = ctx.Value(contextKey{}).(netip.AddrPort)

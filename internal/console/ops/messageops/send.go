@@ -9,6 +9,7 @@ import (
 	"errors"
 	"maps"
 	"math"
+	"net/netip"
 	"strconv"
 	"strings"
 	"time"
@@ -97,6 +98,12 @@ func sendFailure(topic string, err error) error {
 	return err
 }
 
+// withBornHost returns a context in which sends name the client of a call. They leave out its port, so that the sends of
+// all its connections can share a request to a broker.
+func withBornHost(ctx context.Context, c *api.Call) context.Context {
+	return bornhost.NewContext(ctx, netip.AddrPortFrom(c.Remote.Addr(), 0))
+}
+
 func SendMessage(ctx context.Context, c *api.Call, in *sendInput) (*SentMessage, error) {
 	m, err := in.message(in.Topic)
 	if err != nil {
@@ -105,7 +112,7 @@ func SendMessage(ctx context.Context, c *api.Call, in *sendInput) (*SentMessage,
 	if err := c.CountSend(m); err != nil {
 		return nil, err
 	}
-	r, err := sendByKey(bornhost.NewContext(ctx, c.Remote), c, m)
+	r, err := sendByKey(withBornHost(ctx, c), c, m)
 	if failure := sendFailure(in.Topic, err); failure != nil {
 		return nil, failure
 	}

@@ -18,7 +18,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/console/apierror"
 	"github.com/goddard-mq/goddard/internal/console/display"
 	"github.com/goddard-mq/goddard/internal/console/naming"
-	"github.com/goddard-mq/goddard/internal/transport/bornhost"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
@@ -72,7 +71,7 @@ func SendBatch(ctx context.Context, c *api.Call, in *batchInput) (*SentBatch, er
 	if len(in.Messages) == 0 {
 		return nil, apierror.Invalid("%s is missing", "messages")
 	}
-	ctx = bornhost.NewContext(ctx, c.Remote)
+	ctx = withBornHost(ctx, c)
 	b := &batchSend{c: c, topic: in.Topic, results: make([]sendResult, len(in.Messages))}
 	plain := isPlainTopic(ctx, c, in.Topic)
 	for i := 0; i < len(in.Messages) && b.stopped == nil; i++ {
