@@ -91,7 +91,7 @@ func pages(ctx context.Context, a *admin.Conn, s topicadmin.QueueSpan, memory Me
 }
 
 // A pull asks for readAtATime messages. Once a reader has shown that it does not stop early, that number grows to mostAtATime.
-const readAtATime, mostAtATime = 32, 256
+const readAtATime, mostAtATime = 32, 1024
 
 func pull(ctx context.Context, a *admin.Conn, s *topicadmin.QueueSpan, at int64) (msgs []*Stored, next int64, err error) {
 	large := int32(min(at-s.First, s.End-at, mostAtATime))

@@ -14,14 +14,14 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// historyRequests is the number of queues in which CountHistory searches at the same time.
-const historyRequests = 16
+// queueRequests is the number of queues about which a query asks at the same time.
+const queueRequests = 16
 
 // CountHistory returns how many messages in some spans are within the attr.History of their topic. configs has its
 // settings by broker group. After an error, the count may be too high.
 func CountHistory(ctx context.Context, a *admin.Conn, spans []QueueSpan, configs map[string]*protocol.TopicConfig) (total int64, err error) {
 	counts, errs := make([]int64, len(spans)), make([]error, len(spans))
-	parallel.Each(historyRequests, spans, func(i int, s QueueSpan) {
+	parallel.Each(queueRequests, spans, func(i int, s QueueSpan) {
 		if cfg := configs[s.Broker.Name]; cfg != nil {
 			counts[i], errs[i] = countYounger(ctx, a, &s, attr.History(cfg.Attributes))
 		}

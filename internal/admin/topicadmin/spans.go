@@ -9,6 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -52,14 +54,18 @@ func spansAt(ctx context.Context, a *admin.Conn, b admin.Broker, topic string) (
 	if err != nil {
 		return nil, err
 	}
+	requests, ctx := errgroup.WithContext(ctx) // After one failure, the other queues need not wait for their timeouts.
+	requests.SetLimit(queueRequests)
 	for i := range spans {
-		s := &spans[i]
-		if s.Count() == 0 {
-			continue
+		if s := &spans[i]; s.Count() > 0 {
+			requests.Go(func() (err error) {
+				s.Oldest, err = Oldest(ctx, a, s)
+				return err
+			})
 		}
-		if s.Oldest, err = Oldest(ctx, a, s); err != nil {
-			return nil, err
-		}
+	}
+	if err := requests.Wait(); err != nil {
+		return nil, err
 	}
 	return spans, nil
 }

@@ -112,7 +112,7 @@ func (f *exportFlags) run(cmd *cobra.Command, topic string, queues []client.Queu
 	}
 	var count int64
 	err = writeWhole(f.file, cmd.OutOrStdout(), func(w io.Writer) error {
-		for m, err := range sel.Messages(cmd.Context(), a, spans, nil) {
+		for m, err := range sel.AllMessages(cmd.Context(), a, spans) {
 			if cmd.Context().Err() != nil {
 				return errors.New("interrupted")
 			}
