@@ -71,7 +71,7 @@ func NewProduce() *cobra.Command {
 			"if the topic has no queue to write to.\n\n" +
 			"After the first 100 lines, up to 256 consecutive lines share a request and, without a sharding key,\n" +
 			"a queue. Each queue still gets its share of the lines, in order, and no line waits for further input.\n" +
-			"With --shard-by-key, up to 256 lines for each queue are sent at the same time.\n" +
+			"With --shard-by-key, this begins after 8 lines, and the requests for all queues are sent together.\n" +
 			"Delayed and large messages, and topics with deduplication or compaction, use one request each.\n\n" +
 			"If a broker creates the topic for the first message, the command says so on standard error.\n\n" +
 			"Lines in UTF-16 are sent as UTF-8, and a byte order mark is left out. Use --whole for binary data.",
@@ -233,6 +233,10 @@ func (f *produceFlags) send(cmd *cobra.Command, p *client.Producer, template cli
 		out:      cmd.OutOrStdout(),
 		failures: failureReport{out: cmd.ErrOrStderr(), explain: f.Explain},
 		mayBatch: sync.OnceValue(func() bool { return f.mayBatch(ctx, template) }),
+		singles:  singlesFirst,
+	}
+	if f.shardByKey {
+		s.singles = keyedSinglesFirst
 	}
 	defer s.failures.flush()
 	for texts, err := range parallel.ReadAhead(ctx, repeated(bodies, f.count), func(text string) int { return len(text) }) {

@@ -23,9 +23,11 @@ import (
 )
 
 const (
-	// singlesFirst is the number of sends that must succeed in a row before batches are used.
-	singlesFirst = 100
-	batchLines   = 256
+	// singlesFirst is the number of sends that must succeed in a row before batches are used. Lines with keys begin
+	// after keyedSinglesFirst, because batches do not change their queues.
+	singlesFirst      = 100
+	keyedSinglesFirst = 8
+	batchLines        = 256
 	// batchedBytes limits a line in a batch, and also what the flags add to it. Larger bodies are sent compressed.
 	batchedBytes = 4 << 10
 	// lineOverhead is about what a message in a batch has besides its body and its key.
@@ -48,7 +50,7 @@ type lineSender struct {
 	pending      []*client.Message // read, but not sent yet
 	sent, failed int
 	unconfirmed  int       // those of the failed messages that may be stored
-	streak       int       // the sends that have succeeded since the last failure
+	singles      int       // the sends that must still succeed before batches are used
 	stopped      bool      // true if further sends would fail
 	patientUntil time.Time // the end of the time in which sends wait for a quota
 	keyedBytes   int       // the size up to which more than batchLines lines with keys are sent together
@@ -101,7 +103,7 @@ func (s *lineSender) send(ctx context.Context, texts []string) {
 // add sends a line, or keeps it for a batch.
 func (s *lineSender) add(ctx context.Context, text string) {
 	m, err := s.flags.messageOf(s.template, text)
-	if err == nil && len(text) < batchedBytes && s.streak >= singlesFirst && s.mayBatch() {
+	if err == nil && len(text) < batchedBytes && s.singles <= 0 && s.mayBatch() {
 		s.pending = append(s.pending, &m)
 		return
 	}
@@ -120,7 +122,7 @@ func (s *lineSender) flush(ctx context.Context) {
 	for len(rest) > 0 && !s.stopped {
 		batches := s.roundSize(ctx)
 		lines := min(len(rest)/batches, batchLines)
-		if lines < 2 || s.streak < singlesFirst {
+		if lines < 2 || s.singles > 0 {
 			s.sendAlone(ctx, rest[0])
 			rest = rest[1:]
 			continue
@@ -129,7 +131,7 @@ func (s *lineSender) flush(ctx context.Context) {
 			rest = rest[s.sendKeyed(ctx, rest):]
 			continue
 		}
-		for i := 0; i < batches && s.streak >= singlesFirst && !s.stopped; i++ {
+		for i := 0; i < batches && s.singles <= 0 && !s.stopped; i++ {
 			s.sendBatch(ctx, rest[:lines])
 			rest = rest[lines:]
 		}
@@ -243,7 +245,7 @@ func (s *lineSender) count(ctx context.Context, err error) {
 	switch {
 	case err == nil:
 		s.sent++
-		s.streak++
+		s.singles--
 		s.failures.flush()
 	case s.stopped, ctx.Err() != nil:
 		s.stopped = true
@@ -252,7 +254,7 @@ func (s *lineSender) count(ctx context.Context, err error) {
 		if failure, ok := errors.AsType[*client.Error](err); ok && failure.MaybeStored {
 			s.unconfirmed++
 		}
-		s.streak = 0
+		s.singles = singlesFirst
 		s.failures.add(s.sent+s.failed, err)
 		s.stopped = isPermanent(err)
 	}
