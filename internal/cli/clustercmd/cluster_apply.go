@@ -94,6 +94,9 @@ func (f *applyFlags) run(cmd *cobra.Command, path string, o definitions.Options)
 		return err
 	}
 	defer done()
+	if file.NeedsNamespaces() {
+		defer f.WarnIfNamespacesOff(cmd) // The file may turn them on.
+	}
 	p := &applyPlan{applyFlags: f, cmd: cmd, a: a}
 	if err := p.compare(file, path); err != nil {
 		return err

@@ -15,7 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
 	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
-	"github.com/goddard-mq/goddard/internal/admin/safety"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/cli/definitions"
 )
 
@@ -68,16 +68,20 @@ func PlanPruning(
 		p.add("topic", topic, plan)
 	}
 	for _, group := range surplus.Groups {
+		members, err := groupadmin.ReadMembers(ctx, a, t, group)
+		if err != nil {
+			return nil, fmt.Errorf("plan the removal of group %s: %w", group, err)
+		}
+		if len(members.Clients) > 0 { // They would create it again at once, without its retries.
+			p.Kept = append(p.Kept, definitions.Kept{Kind: "group", Name: group, Reason: "it has connected members"})
+			continue
+		}
 		// The offsets stay, because a job that is not running now may have created the group by use.
 		plan, err := change.Make(ctx, a, t, &change.DeleteGroup{Group: group}, answer)
 		if err != nil {
 			return nil, fmt.Errorf("plan the removal of group %s: %w", group, err)
 		}
-		if w := plan.Warnings.First(safety.InUse); w != nil {
-			p.Kept = append(p.Kept, definitions.Kept{Kind: "group", Name: group, Reason: w.String()})
-		} else {
-			p.add("group", group, plan)
-		}
+		p.add("group", group, plan)
 	}
 	return p, nil
 }

@@ -13,7 +13,10 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/definitions"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 const teamFile = `namespace: {name: media, topics: 2, retention: 7d, storedBytes: 1GiB}
@@ -143,6 +146,24 @@ func TestPruneRemovesOnlyWithConsent(t *testing.T) {
 	if _, out, errOut := runProgram(t, env, "cluster", "apply", plain); !strings.Contains(out, "topic plain created") {
 		t.Errorf("with a context: %s%s", out, errOut)
 	}
+}
+
+func TestPruneKeepsAGroupWithMembers(t *testing.T) {
+	t.Parallel()
+	m := startTeam(t)
+	m.do("group create media%live")
+	heartbeat := protocol.HeartbeatData{ClientID: "worker", ConsumerDataSet: []protocol.ConsumerData{{GroupName: "media%live"}}}
+	req := &remoting.Command{Code: protocol.HeartBeat, Body: javajson.Marshal(&heartbeat, javajson.Standard)}
+	if resp := dialAs(t, m.says["broker"], m.lead).call(req); resp.Code != protocol.Success {
+		t.Fatal(resp.Remark)
+	}
+	m.expect(m.lead, m.apply(t)+" --prune --yes", true, "group media%live stays: it has connected members\n0 changes")
+}
+
+func TestTeamsFileWarnsWhereNamespacesAreOff(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t, "--auth", "--console=false", "--set", "enableNamespaces=false")
+	g.expect(g.admin, "cluster apply "+fileWith(t, t.TempDir(), "media.yaml", "namespace: media"), true, "enableNamespaces=true")
 }
 
 func TestTeamsFileStartsADevServerWithoutKeyFiles(t *testing.T) {
