@@ -185,6 +185,9 @@ func (a *Conn) ChangeAll(
 	incomplete := slices.ContainsFunc(masters, func(b Broker) bool { return b.Addr == "" }) ||
 		(includeAbsent && len(a.Absent(AllClusters)) > 0)
 	absent := a.AbsentBeside(AllClusters, masters)
+	for _, b := range masters {
+		a.ConnectAhead(ctx, b.Addr)
+	}
 	d, err := a.Decide(ctx, masters, includeAbsent, deletes && incomplete, req)
 	if err != nil {
 		done, err := changeMasters(op, masters, func(b *Broker) error {

@@ -41,6 +41,13 @@ func (a *Conn) LookUp(ctx context.Context, topic string) context.Context {
 	return ctx
 }
 
+// ConnectAhead begins to connect to a server that a later step needs, and does not wait. That step reports a failure.
+func (a *Conn) ConnectAhead(ctx context.Context, addr string) {
+	if addr != "" {
+		go func() { _, _ = a.Connect(ctx, addr) }()
+	}
+}
+
 // lookupKey is the key of a context's map from each question to its *answer.
 type lookupKey struct{ conn *Conn }
 

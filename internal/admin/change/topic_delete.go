@@ -16,7 +16,11 @@ import (
 )
 
 // DeleteTopic deletes a topic with its messages.
-type DeleteTopic struct{ Topic string }
+type DeleteTopic struct {
+	Topic string
+	// Unseen is true if nobody reads the plan. With the answer Yes, which accepts every loss, nothing is counted then.
+	Unseen bool
+}
 
 // Subject implements Change.
 func (c *DeleteTopic) Subject() string { return "delete topic " + c.Topic }
@@ -37,6 +41,9 @@ func (c *DeleteTopic) Describe(ctx context.Context, p *Plan) error {
 		return err
 	}
 	masters, routeErr := a.MastersOfTopic(ctx, t, c.Topic)
+	if c.Unseen && p.answer.forces && routeErr == nil {
+		return nil
+	}
 	awaitSpans := admin.Start(func() ([][]topicadmin.QueueSpan, error) {
 		return admin.Each("ask for the queues of topic "+c.Topic, masters, func(b admin.Broker) ([]topicadmin.QueueSpan, error) {
 			return topicadmin.RangesAt(ctx, a, b, c.Topic)

@@ -255,6 +255,10 @@ func DeleteTopic(ctx context.Context, a *admin.Conn, t admin.Target, topic strin
 	if err := checkKeepsNumbers(ctx, a, t, topic, old, masters); err != nil {
 		return nil, err
 	}
+	nameServers, _ := a.NameServers(ctx) // The request for the route has needed them, too.
+	for _, addr := range nameServers {
+		a.ConnectAhead(ctx, addr)
+	}
 	done, _, err := a.ChangeAll(ctx, "delete topic "+topic, masters, t.IsWhole(), &remoting.Command{
 		Code: protocol.DeleteTopicInBroker, Header: header.Of(&protocol.TopicHeader{Topic: topic}),
 	})

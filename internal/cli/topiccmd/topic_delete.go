@@ -48,7 +48,7 @@ func newTopicDelete() *cobra.Command {
 }
 
 func deleteTopic(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, c *command.Confirmation, topic string, dryRun bool) error {
-	plan, err := c.Plan(cmd, a, f.Target, &change.DeleteTopic{Topic: topic})
+	plan, err := c.Plan(cmd, a, f.Target, &change.DeleteTopic{Topic: topic, Unseen: c.Yes && !dryRun})
 	if err != nil {
 		return err
 	}
