@@ -27,7 +27,7 @@ func TestSignOnIntoALimitedNamespace(t *testing.T) {
 	browser, _ := r.signOn(p, "/", claims)
 	browser.expect("POST /api/v1/topics", `{"name":"orders","queues":1}`, 200, "test%orders")
 	browser.expect("GET /namespaces", "", 200, "/ 7d")
-	browser.expect("GET /namespaces/test", "", 200, `href="/topics/test%25orders"`)
+	browser.expect("GET /namespaces/test", "", 200, "Stored bytes are uncompressed")
 	for _, v := range []visitor{browser, {r, "Authorization", "Bearer " + p.Token(claims)}} {
 		v.expect("POST /api/v1/topics/orders/messages", `{"body":"m"}`, 200, "")
 		v.expect("POST /api/v1/topics", `{"name":"more","queues":1}`, 400, "the limit is 1")
@@ -55,7 +55,7 @@ func TestConfinedUserSeesOnlyItsOwnUsage(t *testing.T) {
 		status, text := r.callAs("eve", confinedPassword, "POST", "/topics/orders/messages", map[string]any{"body": "m"}, nil)
 		return status == http.StatusInsufficientStorage && strings.Contains(text, "has reached its limit of stored bytes")
 	})
-	eve.expect("POST /api/v1/topics/orders/messages/batch", `{"messages":[{"body":"m"}]}`, 200, "has reached its limit of stored bytes")
+	eve.expect("POST /api/v1/topics/orders/messages/batch", `{"messages":[{"body":"m"}]}`, 507, "has reached its limit of stored bytes")
 	eve.expect("GET /api/v1/namespaces/prod", "", 403, "confined")
 	eve.expect("GET /api/v1/status", "", 200, `"namespace":"test"`)
 	for path, want := range map[string]string{"/api/v1/namespaces": `"full":true`, "/api/v1/namespaces/test": `"name":"test%orders"`} {

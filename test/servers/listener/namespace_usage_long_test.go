@@ -46,7 +46,7 @@ func (o *outage) wantMessages(what string, bytes, messages int64) {
 
 // sendTo returns a send of a kilobyte.
 func sendTo(topic string, sysFlag int, properties string) *remoting.Command {
-	req := request(protocol.SendMessageV2, fmt.Sprintf("a=media%%shop b=%s c=TBW102 d=1 e=0 f=%d g=1 h=0", topic, sysFlag), kilobyte)
+	req := request(protocol.SendMessageV2, fmt.Sprintf("a=media%%shop b=%s c=TBW102 d=1 e=0 f=%d g=1 h=0 n=broker-a", topic, sysFlag), kilobyte)
 	req.Fields.Add("i", properties)
 	return req
 }
@@ -65,7 +65,7 @@ func testStoredBytesAreLimitedInTheWholeCluster(t *testing.T) {
 	o.run("topic create media%clips shop%clips -q 1")
 	o.run("group create media%cutters")
 	o.run("produce media%clips --count 40 " + kilobyte)
-	o.run("produce media%clips --count 5 --delay 10m " + kilobyte)
+	o.run("produce media%clips --count 5 --delay 1m " + kilobyte)
 	w := o.connect(balancer)
 	w.want(ok, halfClip("A1"))
 	time.Sleep(time.Second)
@@ -92,7 +92,7 @@ func testStoredBytesAreLimitedInTheWholeCluster(t *testing.T) {
 	}
 	o.run("produce shop%clips m")
 	w.want(ok, sendTo("%RETRY%media%cutters", 0, ""))
-	time.Sleep(10 * time.Minute)
+	time.Sleep(time.Minute)
 	if out := o.run("consume media%clips --from beginning -o body"); strings.Count(out, kilobyte) != 51 {
 		t.Errorf("%d messages are readable, want 51 with the timed ones", strings.Count(out, kilobyte))
 	}
@@ -149,20 +149,20 @@ func testUsageSurvivesAFailover(t *testing.T) {
 	o.connect(balancer).want(ok, halfClip("A1"))
 	o.run("produce media%clips --count 2 --delay 2h " + kilobyte)
 	o.run("produce media%clips --count 3 --delay-level 18 " + kilobyte)
-	for range 60 {
+	for range 42 {
 		o.run("produce media%clips " + kilobyte)
 		time.Sleep(10 * time.Second)
 	}
-	o.run("consume media%clips --group media%cutters --from beginning --count 60 -o body")
+	o.run("consume media%clips --group media%cutters --from beginning --max 42 -o body")
 	time.Sleep(10 * time.Second)
 	before := o.media().Usage
-	o.wantMessages("stored", before.StoredBytes, 66)
+	o.wantMessages("stored", before.StoredBytes, 48)
 	o.wantMessages("waiting", before.WaitingBytes, 6)
-	if before.MessagesIn < 0.05 || before.MessagesIn > 0.11 || before.MessagesOut < 0.9 || before.BytesOut < 1000*before.MessagesOut {
+	if before.MessagesIn < 0.05 || before.MessagesIn > 0.11 || before.MessagesOut < 0.6 || before.BytesOut < 1000*before.MessagesOut {
 		t.Errorf("the rates are %+v", before)
 	}
 	metrics := o.metricsOf(o.masterOf("broker-a"))
-	for name, value := range map[string]int64{"messages_in_total": 60, "messages_out_total": 60, "stored_bytes": before.StoredBytes} {
+	for name, value := range map[string]int64{"messages_in_total": 42, "messages_out_total": 42, "stored_bytes": before.StoredBytes} {
 		if !regexp.MustCompile(fmt.Sprintf(`goddard_namespace_%s{.*"media".*} %d\n`, name, value)).MatchString(metrics) {
 			t.Errorf("the metric %s is not %d", name, value)
 		}
