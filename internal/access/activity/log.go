@@ -70,7 +70,12 @@ type Actor struct {
 }
 
 // Actor returns the actor of an identity, without a host. l may be nil.
-func (l *Log) Actor(id Identity) Actor { return Actor{log: l, who: id.handle()} }
+func (l *Log) Actor(id Identity) Actor {
+	if l != nil {
+		l.forgetTime() // The first use of a new key must not seem to precede its creation.
+	}
+	return Actor{log: l, who: id.handle()}
+}
 
 // At returns the actor at a host.
 func (a Actor) At(host netip.Addr) Actor {

@@ -58,7 +58,7 @@ type Witness struct {
 }
 
 // ErrNoActivity is the error of a server that does not know the requests.
-var ErrNoActivity = errors.New("it records no activity, because it runs RocketMQ or Goddard 1.5")
+var ErrNoActivity = errors.New("the server records no activity, because it runs RocketMQ or Goddard 1.5")
 
 // Activity returns what users have done. A server that does not answer is no error: see ActivityReport.Lacks.
 func Activity(ctx context.Context, a *admin.Conn, t admin.Target, q ActivityQuery) (*ActivityReport, error) {
