@@ -137,6 +137,7 @@ func (l *Log) Answer(q Query) Answer {
 	} else {
 		gaps.Damaged = l.addFiles(&sum, current, ended)
 	}
+	gaps.Upgrading = gaps.Upgrading && !l.cfg.MaySave() // The first attempt to save comes before a new server knows its format.
 	gaps.Crashes = slices.DeleteFunc(slices.Clone(gaps.Crashes), q.From.After)
 	return Answer{Gaps: gaps, Rows: sum.Rows(), More: sum.More}
 }

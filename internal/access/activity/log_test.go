@@ -139,6 +139,9 @@ func TestNothingIsLostWhileFilesCannotBeWritten(t *testing.T) {
 			t.Errorf("upgrading %t: the files are %v, and the gaps %+v", upgrading, files, a.Gaps)
 		}
 		s.upgrading, s.disk.full = false, false
+		if s.Answer(Query{LastUse: true}).Upgrading {
+			t.Error("a finished upgrade is reported until the next save")
+		}
 		s.pass(SaveInterval)
 		s.start()
 		if a := s.want(t, "afterwards", Query{}, 5); a.Upgrading || a.SaveError != "" {

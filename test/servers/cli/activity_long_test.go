@@ -11,6 +11,7 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -128,10 +129,15 @@ func TestTeamSeesOnlyItsActivity(t *testing.T) {
 
 func TestMessageOverHTTPHasTheAddressOfItsClient(t *testing.T) {
 	t.Parallel()
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux has several loopback addresses")
+	}
 	g := startGuarded(t, "--auth")
 	g.do("topic create orders --queues 1")
+	from := net.TCPAddr{IP: net.IPv4(127, 0, 0, 1).To4()}
 	for path, body := range map[string]string{"": `{"body":"x"}`, "/batch": `{"messages":[{"body":"x"}]}`} {
-		conn, err := net.Dial("tcp", g.says["http"])
+		from.IP[3]++
+		conn, err := (&net.Dialer{LocalAddr: &from}).Dial("tcp", g.says["http"])
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -145,6 +151,6 @@ func TestMessageOverHTTPHasTheAddressOfItsClient(t *testing.T) {
 		if _, err := conn.Read(make([]byte, 1)); err != nil {
 			t.Fatal(err)
 		}
-		g.expect(g.admin, "consume orders -o json", true, fmt.Sprintf(`"bornHost":%q`, conn.LocalAddr()))
+		g.expect(g.admin, "consume orders -o json", true, fmt.Sprintf(`"bornHost":"%s:`, from.IP))
 	}
 }
