@@ -11,6 +11,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/diskshare"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/hold"
@@ -26,6 +27,9 @@ const (
 	pieceBytes = 4 << 20
 	// surveyChunks limits the chunks that Measure reads for a queue.
 	surveyChunks = 64
+	// A period of logSizes.parts ends after partsLife, which outlasts the rest between two surveys, or with maxParts.
+	partsLife = 2 * time.Minute
+	maxParts  = 50_000
 )
 
 // Measure implements hold.Segments. Unlike a plan, it estimates the rest of a long backlog that was not measured before.
@@ -91,9 +95,10 @@ type logSizes struct {
 	count, limit int
 	// doublings says how often the size of a chunk has doubled.
 	doublings int
-	// parts holds the parts of chunks that this round of cleaning has used, and earlierParts those of the round before. A
-	// backlog that nobody reads has the same parts in each round.
+	// parts holds the parts of chunks that were used since partsBegan, and earlierParts those of the period before. A
+	// backlog that nobody reads has the same parts each time.
 	parts, earlierParts map[chunkPart][]diskshare.Piece
+	partsBegan          time.Time
 	logBegin            int64 // is the argument of the last call of forgetBelow
 }
 
@@ -205,8 +210,11 @@ func joinPieces(first, second []diskshare.Piece) []diskshare.Piece {
 func (all *logSizes) forgetBelow(logBegin int64) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	all.earlierParts = all.parts
-	all.parts = make(map[chunkPart][]diskshare.Piece, len(all.earlierParts))
+	if logBegin != all.logBegin || len(all.parts) > maxParts || time.Since(all.partsBegan) >= partsLife {
+		all.earlierParts = all.parts
+		all.parts = make(map[chunkPart][]diskshare.Piece, len(all.earlierParts))
+		all.partsBegan = time.Now()
+	}
 	if logBegin == all.logBegin {
 		return
 	}
