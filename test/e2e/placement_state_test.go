@@ -163,6 +163,7 @@ func TestMovesKeepWhatGroupsHave(t *testing.T) {
 	o.must("", "topic update plain -q 2")
 	o.must("", "topic create after -q 1")
 	o.must("", "topic delete twice --yes")
+	o.must("", "topic delete urgent --yes")
 	o.await("cluster describe", containing("broker-a", 0))
 	exported := o.must("", "cluster export")
 	if strings.Contains(exported, "broker-a") || strings.Count(exported, "name: billing") != 1 || strings.Count(exported, "brokers: [broker-b]") != 3 || strings.Count(exported, "brokers:") != 3 {
