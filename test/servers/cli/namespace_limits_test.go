@@ -46,7 +46,6 @@ func TestNamespaceLimitsReachSlaves(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{Slaves: 1, Broker: func(c *broker.Config) { c.Topics.Namespaces = true }})
 	must(t, c, "", "namespace", "limit", "test", "--topics", "77", "--stored-bytes", "4711")
-	must(t, c, "", "quota", "set", "--namespace", "test", "--messages", "5")
 	conn := dialAs(t, c.Slaves[0].Addr, signing.Credentials{})
 	resp := conn.call(&remoting.Command{Code: protocol.ListNamespaces})
 	if !strings.Contains(string(resp.Body), "77") || !strings.Contains(string(resp.Body), "4711") {

@@ -131,6 +131,7 @@ func testSilentBrokerGroupCausesNoRefusal(t *testing.T) {
 	master, slave := o.fixedRoles()
 	o.run("topic create media%clips -q 1")
 	o.run("produce media%clips --queue broker-b:0 --count 20 " + kilobyte)
+	o.run("quota set --namespace media --messages 5000") // The slave accepts it, too.
 	o.run("namespace limit media --stored-bytes 10kB")
 	time.Sleep(7 * time.Second)
 	o.fail("produce media%clips --queue broker-a:0 m", namespaceFull)
