@@ -70,8 +70,10 @@ func TestNamespaceIsDeletedInTheConsole(t *testing.T) {
 	r, _ := startConfined(t)
 	r.must("POST", "/topics", map[string]any{"name": "test%orders", "queues": 1}, nil)
 	eve := visitor{r, "Authorization", "Basic " + base64.StdEncoding.EncodeToString([]byte("eve:"+confinedPassword))}
-	eve.expect("DELETE /api/v1/namespaces/test?confirm=yes", "", 403, "")
-	if status, text := r.call("DELETE", "/namespaces/test", nil, nil); status != http.StatusConflict || !strings.Contains(text, "1 (eve)") {
+	for _, path := range []string{"test?confirm=yes", "prod?confirm=yes", "prod?dryRun=true"} {
+		eve.expect("DELETE /api/v1/namespaces/"+path, "", 403, "confined")
+	}
+	if status, text := r.call("DELETE", "/namespaces/test", nil, nil); status != http.StatusConflict || !strings.Contains(text, "1 (test%orders)") {
 		t.Errorf("without an answer: %d %s", status, text)
 	}
 	r.must("DELETE", "/namespaces/test?confirm=yes", nil, nil)
