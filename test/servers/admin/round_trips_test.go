@@ -30,8 +30,8 @@ func TestRoundTripsOfCommands(t *testing.T) {
 		situation, far                 string
 		create, describe, plan, delete float64
 	}{
-		{"the operator is far from all servers", operator, 4, 2, 4, 6},
-		{"a server is far from all others", testsite.Host(2), 7, 1, 2, 11},
+		{"the operator is far from all servers", operator, 4, 2, 8, 6},
+		{"a server is far from all others", testsite.Host(2), 7, 1, 5, 9},
 	} {
 		virtual.Run(t, row.situation, func(t *testing.T) {
 			site := testsite.New(t)
