@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/cli"
 	"github.com/goddard-mq/goddard/internal/broker"
+	"github.com/goddard-mq/goddard/internal/cli"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 )
 

@@ -17,9 +17,20 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// restAfter returns how long the next search of all topics waits at least. Searches take 0.5 % of the time, and up to 2 %
-// where their results would otherwise get older than a minute.
-func restAfter(took time.Duration) time.Duration { return max(min(200*took, time.Minute), 50*took) }
+// restPerTopic is the time by which each topic may lengthen the rest between two searches.
+const restPerTopic = 10 * time.Millisecond
+
+// restAfter returns how long the next search of all topics waits at least. Searches take at most 2 % of the time. With
+// thousands of topics, they take 0.5 %, unless their results would then get older than a minute. With few topics, a
+// long search only means that the machine has stalled.
+func (s *Service) restAfter(took time.Duration) time.Duration {
+	var longest time.Duration
+	s.d.Topics.Each(func(string, *topic.Config) bool {
+		longest += restPerTopic
+		return longest < time.Minute
+	})
+	return max(min(200*took, longest), 50*took)
+}
 
 // survey has the holds of all topics. It is not modified after it is published.
 type survey struct {
@@ -41,7 +52,7 @@ func (s *Service) run(ctx context.Context) error {
 		s.positions.age()
 		s.surveyed.Store(s.survey(ctx))
 		s.scans.forgetUnused()
-		if !sleep.For(ctx, max(s.d.Config().Interval, restAfter(time.Since(began)))) {
+		if !sleep.For(ctx, max(s.d.Config().Interval, s.restAfter(time.Since(began)))) {
 			return nil
 		}
 	}

@@ -88,7 +88,7 @@ func (s *Service) searchUnattended(ctx context.Context, last *unattended) *unatt
 		}
 		return ctx.Err() == nil
 	})
-	next.expires = time.Now().Add(max(unattendedRest, restAfter(time.Since(began))))
+	next.expires = time.Now().Add(max(unattendedRest, s.restAfter(time.Since(began))))
 	return next
 }
 
