@@ -57,7 +57,7 @@ func (h History) Observe(list []Finding, blind bool, now time.Time) (next Histor
 		}
 	}
 	o.endUnless(func(e *Episode) bool {
-		return present[e.key()] || (blind && (e.Scope == OfGroup || e.Scope == OfTopic))
+		return present[e.key()] || (blind && (e.Scope == OfGroup || e.Scope == OfTopic || e.Scope == OfNamespace))
 	})
 	for _, f := range worst {
 		o.add(f)

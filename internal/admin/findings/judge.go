@@ -117,9 +117,7 @@ func distinct(list []Finding) []Finding {
 // without naming anything outside of the namespace.
 func Within(list []Finding, namespace string) []Finding {
 	own := slices.DeleteFunc(slices.Clone(list), func(f Finding) bool { return !f.In(namespace) })
-	hiding := slices.DeleteFunc(Of(list, NotChecked, NoMajority, NoLeader, NoMaster, SendsRefused, SendsClosed), func(f Finding) bool {
-		return f.onlyServers || f.Scope == OfTopic
-	})
+	hiding := slices.DeleteFunc(slices.Clone(list), func(f Finding) bool { return !f.HitsAll() })
 	if namespace == "" || len(hiding) == 0 {
 		return own
 	}
@@ -131,10 +129,20 @@ func Within(list []Finding, namespace string) []Finding {
 		Since:    hiding[0].Since,
 		Command:  "goddard status",
 	}
-	hidden.describe(protocol.Say("A fault of the cluster may hide findings of this namespace. Ask the operator of the cluster."))
+	hidden.describe(hiddenCause())
 	own = append(own, hidden)
 	sortWorstFirst(own)
 	return own
+}
+
+// HitsAll reports whether a finding is a fault of the cluster that may affect each namespace, or hide its findings.
+func (f Finding) HitsAll() bool {
+	kinds := []Kind{NotChecked, NoMajority, NoLeader, NoMaster, SendsRefused, SendsClosed}
+	return slices.Contains(kinds, f.Kind) && !f.onlyServers && f.Scope != OfTopic
+}
+
+func hiddenCause() *protocol.Phrase {
+	return protocol.Say("A fault of the cluster may hide findings of this namespace. Ask the operator of the cluster.")
 }
 
 // Of returns the findings of some kinds.

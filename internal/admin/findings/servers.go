@@ -73,7 +73,7 @@ func (j *judgement) unknownBrokers() {
 			j.add(NotChecked, Notice, OfCluster, j.clusterName(), "acl grant --help",
 				protocol.Say("Only consumer groups were checked, because this user may not see the servers.")).onlyServers = true
 		}
-		j.recallTopics()
+		j.recallUnchecked()
 	case len(j.Nodes) == 0 && protocol.CodeOf(j.Fault) == protocol.NoPermission:
 		add(NotChecked, Error, protocol.Say("The name servers refuse the request. Check the keys of the command. A console that runs alone needs those of an administrator, and --auth at all servers."))
 	case !j.NoBrokers || j.refusing():
@@ -85,13 +85,16 @@ func (j *judgement) unknownBrokers() {
 	}
 }
 
-// recallTopics adds what the server that judges has found about topics and losses, for a caller that may not ask the brokers.
-func (j *judgement) recallTopics() {
+// recallUnchecked adds what the server that judges has found, for a caller that can check only groups itself.
+func (j *judgement) recallUnchecked() {
 	h, current := HistoryIn(j.Reports)
 	for _, e := range h {
-		if current && (e.Scope == OfTopic || e.Kind == MessagesLost) && e.Until.IsZero() {
+		if current && (e.Scope != OfGroup || e.Kind == MessagesLost) && e.Until.IsZero() {
 			j.list = append(j.list, e.Finding)
 		}
+	}
+	if slices.ContainsFunc(j.Reports, func(r Report) bool { return r.ClusterFault }) {
+		j.add(NotChecked, Warning, OfCluster, j.clusterName(), "status", hiddenCause())
 	}
 }
 

@@ -135,6 +135,8 @@ func (s *Service) findings(x *remoting.Exchange, q findings.Query) ([]byte, erro
 		r.CertificateEnd = time.Time{}
 		r.SmallDisk = ""
 		r.Confinement = guard.ConfinementOf(caller)
+		hitsAll := func(e findings.Episode) bool { return e.Until.IsZero() && e.NeedsPerson() && e.HitsAll() }
+		r.ClusterFault = r.Confinement != "" && slices.ContainsFunc(r.History, hitsAll)
 		r.History = slices.DeleteFunc(r.History, func(e findings.Episode) bool { return !maySee(guard, caller, e.Finding) })
 		return json.Marshal(r)
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/findings"
 	"github.com/goddard-mq/goddard/internal/testcluster/testsite"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -391,6 +392,22 @@ func TestConfinedUserSeesItsOwnHistory(t *testing.T) {
 			list, code := o.status(flags)
 			if subjects(list) != want || (code == 0) != strings.Contains(flags, "--from") {
 				t.Errorf("status %s: exit code %d and %+v, want %s", flags, code, list, want)
+			}
+		}
+
+		o.edit.Store(new(testsite.Editor(func(string, int32, *remoting.Command) {})))
+		for _, step := range []struct{ lines, want string }{
+			{"topic create shop%orders,produce shop%orders message,namespace limit shop --stored-bytes 10", "namespace_full:shop"},
+			{"namespace limit shop --stored-bytes 0,config set brokerPermission=4 --force", "not_checked:shop"},
+		} {
+			actAs("root", secret)
+			for line := range strings.SplitSeq(step.lines, ",") {
+				o.run(line)
+			}
+			time.Sleep(3 * time.Minute)
+			actAs("clerk", user.SecretKey)
+			if list, code := o.status("--namespace shop"); code != 1 || subjects(list) != "group_stopped:shop%billing "+step.want {
+				t.Errorf("after %s: exit code %d and %+v", step.lines, code, list)
 			}
 		}
 	})
