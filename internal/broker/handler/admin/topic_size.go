@@ -39,7 +39,9 @@ func (h *SizeHandler) Size(x *remoting.Exchange) (*remoting.Command, error) {
 
 func (h *SizeHandler) sizeOf(topic string, queueIDs []int32) *protocol.TopicSize {
 	size := h.Tiers.SizeOf(topic, queueIDs)
-	size.TimedBytes = h.Timed.Bytes(topic)
+	if t := h.Stats.Topics.Get(topic); t != nil {
+		size.TimedBytes = h.Timed.Bytes(topic, t.Since)
+	}
 	size.LocalBytes += size.TimedBytes
 	return &size
 }

@@ -23,26 +23,34 @@ type Estimator struct {
 
 	mu    vsync.Mutex
 	at    time.Time
-	bytes map[string]int64 // by topic
+	parts map[string][]part // by topic
 }
+
+// part is one result of Sample.
+type part struct{ physicalOffset, bytes int64 }
 
 // New returns an Estimator for a store.
 func New(s *store.Store) *Estimator { return &Estimator{store: s} }
 
-// Bytes returns the estimate for a topic. It may read the disk.
-func (e *Estimator) Bytes(topic string) int64 {
+// Bytes returns the estimate for a topic that was created at the physical offset since. It may read the disk.
+func (e *Estimator) Bytes(topic string, since int64) (sum int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if len(e.bytes) == 0 || time.Since(e.at) > maxAge {
-		e.bytes = map[string]int64{}
+	if len(e.parts) == 0 || time.Since(e.at) > maxAge {
+		e.parts = map[string][]part{}
 		for _, system := range []string{protocol.TopicWheelTimer, protocol.TopicSchedule} {
 			for _, id := range e.store.QueueIDs(system) {
-				Sample(e.store, system, id, 0, func(topic string, _, bytes int64) { e.bytes[topic] += bytes })
+				Sample(e.store, system, id, 0, func(topic string, at, bytes int64) { e.parts[topic] = append(e.parts[topic], part{at, bytes}) })
 			}
 		}
 		e.at = time.Now()
 	}
-	return e.bytes[topic]
+	for _, p := range e.parts[topic] {
+		if p.physicalOffset >= since {
+			sum += p.bytes
+		}
+	}
+	return sum
 }
 
 // Sample divides the queue of a system topic into equal parts, beginning at a queue offset, and lets one record stand for
