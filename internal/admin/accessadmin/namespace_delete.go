@@ -137,6 +137,11 @@ func (h *Holdings) ownersOf(topic string) []string {
 	return []string{""}
 }
 
+// Empty reports whether the namespace has no topics, groups, users and quotas.
+func (h *Holdings) Empty() bool {
+	return len(h.Topics())+len(h.LightQueues())+len(h.Groups())+len(h.Users)+len(h.Quotas) == 0
+}
+
 // Topics returns the sorted names of the topics at all masters.
 func (h *Holdings) Topics() []string {
 	return h.Union(func(c *protocol.NamespaceContents) []string { return slices.Collect(maps.Keys(c.Topics)) })

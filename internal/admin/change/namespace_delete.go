@@ -53,8 +53,8 @@ func (c *DeleteNamespace) Describe(ctx context.Context, p *Plan) error {
 	}
 	ofGroup := func(topic string) bool { return protocol.IsRetryTopic(topic) || protocol.IsDeadLetterTopic(topic) }
 	topics := slices.Concat(slices.DeleteFunc(h.Topics(), ofGroup), h.LightQueues())
-	known := slices.ContainsFunc(h.Contents, func(at protocol.NamespaceContents) bool { return at.Known || len(at.Topics) > 0 })
-	if !known && len(topics)+len(h.Groups())+len(h.Users)+len(quotas) == 0 {
+	known := slices.ContainsFunc(h.Contents, func(at protocol.NamespaceContents) bool { return at.Known })
+	if !known && h.Empty() {
 		return safety.Refusal{Phrase: protocol.Say("namespace %s does not exist: see 'goddard namespace list'", c.Namespace)}
 	}
 	p.Lose(named(Topics, topics, protocol.Say("topics that are deleted")))

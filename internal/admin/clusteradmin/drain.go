@@ -117,7 +117,7 @@ func (r *Remaining) addPending(info *protocol.KVTable) (found bool) {
 func (r *Remaining) countPending(ctx context.Context, a *admin.Conn, b admin.Broker, info *protocol.KVTable) error {
 	r.Delayed = messageadmin.DelayedIn(info)
 	t := admin.Target{Cluster: b.Cluster, Broker: b.Name}
-	counts, err := messageadmin.TimerCounts(ctx, a, t)
+	counts, err := messageadmin.TimerCounts(ctx, a, t, "")
 	if err != nil && !errors.Is(err, messageadmin.ErrNoTimerList) {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -62,8 +63,11 @@ func Timers(ctx context.Context, a *admin.Conn, t admin.Target, q TimerQuery) ([
 	if err != nil {
 		return nil, err
 	}
-	results, err := admin.Each("list timed messages", brokers, func(b admin.Broker) ([]Timer, error) { return timersAt(ctx, a, b, &q) })
-	found := slices.Concat(results...)
+	found, err := askForTopics(ctx, a, "list timed messages", brokers, q.Namespace, q.Topic, func(b admin.Broker, topic string) ([]Timer, error) {
+		one := q
+		one.Topic = topic
+		return timersAt(ctx, a, b, &one)
+	})
 	slices.SortStableFunc(found, func(a, b Timer) int {
 		return cmp.Or(cmp.Compare(a.DeliverAt, b.DeliverAt), cmp.Compare(a.Broker.Name, b.Broker.Name))
 	})
@@ -133,18 +137,21 @@ func listTimers(ctx context.Context, a *admin.Conn, b admin.Broker, h *protocol.
 	return body, err
 }
 
-// TimerCounts returns the number of timed messages that are not delivered yet, by topic.
-func TimerCounts(ctx context.Context, a *admin.Conn, t admin.Target) (map[string]int64, error) {
+// TimerCounts returns the number of timed messages that are not delivered yet, by topic. The namespace "" means all.
+func TimerCounts(ctx context.Context, a *admin.Conn, t admin.Target, namespace string) (map[string]int64, error) {
 	brokers, err := a.Masters(ctx, t)
 	if err != nil {
 		return nil, err
 	}
-	results, err := admin.Each("count timed messages", brokers, func(b admin.Broker) (map[string]int64, error) {
-		list, err := listTimers(ctx, a, b, &protocol.ListTimersHeader{Max: 1})
+	results, err := askForTopics(ctx, a, "count timed messages", brokers, namespace, "", func(b admin.Broker, only string) ([]map[string]int64, error) {
+		list, err := listTimers(ctx, a, b, &protocol.ListTimersHeader{Topic: only, Max: 1})
 		if err != nil {
 			return nil, err
 		}
-		return list.Topics, nil
+		maps.DeleteFunc(list.Topics, func(topic string, _ int64) bool {
+			return topic != cmp.Or(only, topic) || !inNamespace(namespace, topic)
+		})
+		return []map[string]int64{list.Topics}, nil
 	})
 	counts := map[string]int64{}
 	for _, topics := range results {

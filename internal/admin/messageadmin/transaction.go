@@ -56,7 +56,9 @@ func Transactions(ctx context.Context, a *admin.Conn, t admin.Target, q Transact
 	if err != nil {
 		return nil, err
 	}
-	results, err := admin.Each("list transactions", brokers, func(b admin.Broker) ([]Transaction, error) {
+	found, err := askForTopics(ctx, a, "list transactions", brokers, q.Namespace, q.Topic, func(b admin.Broker, topic string) ([]Transaction, error) {
+		q := q
+		q.Topic = topic
 		found, err := transactionsAt(ctx, a, b, &q)
 		if admin.IsCode(err, protocol.RequestCodeNotSupported) {
 			if q.GivenUp {
@@ -66,7 +68,6 @@ func Transactions(ctx context.Context, a *admin.Conn, t admin.Target, q Transact
 		}
 		return found, err
 	})
-	found := slices.Concat(results...)
 	slices.SortStableFunc(found, func(a, b Transaction) int { return cmp.Compare(a.StoreTimestamp, b.StoreTimestamp) })
 	return found, err
 }

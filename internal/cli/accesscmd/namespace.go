@@ -37,7 +37,7 @@ func newNamespaceList() *cobra.Command {
 		Short: "List the namespaces with their usage and limits",
 		Long: "List the namespaces that have topics or limits. RETENTION is the longest that a topic sets. STORED\n" +
 			"is uncompressed, and counts one replica. The rates are those of the last minute. A user who is\n" +
-			"confined to a namespace needs --namespace.",
+			"confined to a namespace sees only that one.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a, done, err := f.Open()
 			if err != nil {
@@ -45,6 +45,11 @@ func newNamespaceList() *cobra.Command {
 			}
 			defer done()
 			list, partial, err := accessadmin.MeasuredNamespaces(cmd.Context(), a, f.Target, protocol.UsageHeader{Namespace: command.NamespaceOf(cmd)})
+			if err != nil && command.NamespaceOf(cmd) == "" {
+				if refusal, confined := protocol.ConfinedRefusalOf(err); confined {
+					list, partial, err = accessadmin.MeasuredNamespaces(cmd.Context(), a, f.Target, protocol.UsageHeader{Namespace: refusal.Namespace})
+				}
+			}
 			warnOfUsage(cmd, list, partial)
 			if err == nil && len(list) == 0 {
 				render.ReportNone(cmd, f.Output.Value, "namespaces")
@@ -91,6 +96,9 @@ func newNamespaceLimit() *cobra.Command {
 			defer done()
 			changed, err := accessadmin.LimitNamespace(cmd.Context(), a, f.Target, change)
 			list, partial, _ := accessadmin.Measure(cmd.Context(), a, f.Target, changed, protocol.UsageHeader{}) // The limits are set even so.
+			if err == nil && args[0] != protocol.DefaultLimits {
+				f.WarnIfNoTopics(cmd, args[0])
+			}
 			warnOfUsage(cmd, list, partial)
 			return errors.Join(f.Explain(err), printNamespaces(cmd, f.Output.Value, list))
 		},

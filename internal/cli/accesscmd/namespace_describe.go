@@ -41,7 +41,11 @@ func newNamespaceDescribe() *cobra.Command {
 			}
 			n := list[0]
 			if err == nil && len(n.Topics) == 0 && n.Used.Topics == 0 {
-				cmd.PrintErrf("goddard: namespace %s has no topics: see 'goddard namespace list'\n", n.Name)
+				f.WarnIfNoTopics(cmd, n.Name)
+				h, unknown := accessadmin.ReadHoldings(cmd.Context(), a, f.Target, n.Name)
+				if unknown == nil && h.Empty() && n.Own != nil && *n.Own == (protocol.NamespaceAmounts{}) {
+					return fmt.Errorf("namespace %s does not exist", n.Name)
+				}
 			}
 			warnOfUsage(cmd, list, partial)
 			return errors.Join(f.Explain(err), describeNamespace(cmd, f.Output.Value, n))

@@ -75,6 +75,9 @@ func (f *quotaFlags) change(cmd *cobra.Command, c quota.Change) (quota.Listing, 
 	if err == nil && !c.Delete && accessadmin.LacksSubject(cmd.Context(), a, f.Target, c.Subject) {
 		cmd.PrintErrf("goddard: there is no %s: the quota has no effect until it is created\n", c.Subject)
 	}
+	if err == nil && !c.Delete && c.Kind == quota.Namespace {
+		f.WarnIfNoTopics(cmd, c.Name)
+	}
 	return listing, f.Explain(err)
 }
 

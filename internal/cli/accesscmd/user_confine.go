@@ -46,10 +46,14 @@ func newUserConfine() *cobra.Command {
 				Entries: auth.ConfinedEntries(args[1], role),
 			}
 			err = c.run(cmd, change, fixedText(fmt.Sprintf("is confined to the namespace %s, as %s", args[1], role)))
-			if err == nil && role.Includes(auth.Operator) && c.Output.Value != "json" {
+			if err != nil {
+				return err
+			}
+			c.WarnIfNoTopics(cmd, args[1])
+			if role.Includes(auth.Operator) && c.Output.Value != "json" {
 				warnIfUnlimited(cmd, &c.ClusterFlags, args[1])
 			}
-			return err
+			return nil
 		},
 	}
 	c.AddTo(cmd)

@@ -26,6 +26,10 @@ func confinedRemedy(err error) string {
 			". For anything else, ask an administrator of the cluster"
 	case strings.HasPrefix(name, own+"%"):
 		return "If the user's role there is too low, an administrator can raise it with 'goddard user confine'"
+	case name == "*":
+		return "It cannot ask about all topics or groups at once: name one, with --namespace " + own
+	case strings.HasSuffix(name, "%") || protocol.IsSystemTopic(name):
+		return askAdministrator
 	}
 	return "It can use only names in that namespace: select it with --namespace " + own
 }

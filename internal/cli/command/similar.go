@@ -11,6 +11,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
@@ -40,6 +43,32 @@ func (c *Connection) similarTo(missing *admin.MissingError) []string {
 		names, _ = topicadmin.Topics(ctx, a)
 	}
 	return similar(missing.Name, names)
+}
+
+// WarnIfNoTopics prints a warning if a namespace has no topics, and names similar ones that have some. It prints nothing
+// for JSON, or if the cluster does not respond.
+func (f *ClusterFlags) WarnIfNoTopics(cmd *cobra.Command, name string) {
+	if f.Output.Value == "json" {
+		return
+	}
+	a, err := f.Admin(similarTimeout)
+	if err != nil {
+		return
+	}
+	defer func() { _ = a.Close() }()
+	topics, err := topicadmin.Topics(cmd.Context(), a)
+	used := map[string]bool{}
+	for _, topic := range topics {
+		used[namespace.OfName(topic)] = true
+	}
+	if err != nil || used[name] {
+		return
+	}
+	hint := "see 'goddard namespace list'"
+	if names := similar(name, slices.Sorted(maps.Keys(used))); len(names) > 0 {
+		hint = "did you mean " + strings.Join(names, " or ") + "?"
+	}
+	cmd.PrintErrf("goddard: namespace %s has no topics yet: %s\n", name, hint)
 }
 
 // similar returns the names that differ from name by a typing error or two, the closest first.

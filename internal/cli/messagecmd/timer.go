@@ -121,8 +121,7 @@ func newTimerCount() *cobra.Command {
 				return err
 			}
 			defer done()
-			counts, err := messageadmin.TimerCounts(cmd.Context(), a, f.Target)
-			maps.DeleteFunc(counts, func(topic string, _ int64) bool { return !command.InNamespace(cmd, topic) })
+			counts, err := messageadmin.TimerCounts(cmd.Context(), a, f.Target, command.NamespaceOf(cmd))
 			if len(counts) == 0 && err == nil {
 				render.ReportNone(cmd, f.Output.Value, "pending timed messages")
 			}

@@ -38,6 +38,13 @@ func TestNextTeamSeesNothingOfADeletedNamespace(t *testing.T) {
 	if resp := dialAs(t, g.says["broker"], old).request(protocol.ViewMessageByID, "offset=%d", offset); resp.Code != protocol.Success {
 		t.Errorf("the team cannot view its message: %+v", resp)
 	}
+	for _, words := range []string{"timer list --namespace media", "timer list", "timer count --namespace media"} {
+		g.expect(old, words, true, "media%clips")
+	}
+	g.expect(old, "transaction list --namespace media", true, "")
+	g.expect(old, "timer list --namespace media2", false, "has no permission")
+	g.expect(old, "namespace describe media2", false, "ask an administrator")
+	g.expect(g.admin, "topic describe media%clips", true, "timed and delayed messages take")
 	g.expect(old, "consume media%clips", true, "plain")
 	g.expect(old, "message trace --key k --namespace media", true, "clips")
 	if users := g.do("user list --namespace media"); !strings.Contains(users, "cutter") || strings.Contains(users, "neighbour") {
@@ -81,9 +88,12 @@ func TestNextTeamSeesNothingOfADeletedNamespace(t *testing.T) {
 		if found, text := g.as(next, "message trace --key k --namespace media"); found {
 			t.Errorf("after %s, the trace has:\n%s", step, text)
 		}
-		if _, text := g.as(next, "timer list --namespace media -o json"); strings.Contains(text, "clips") {
+		if ok, text := g.as(next, "timer list --namespace media -o json"); !ok || strings.Contains(text, "clips") {
 			t.Errorf("after %s, the timed messages are:\n%s", step, text)
 		}
+	}
+	if text := g.do("topic describe media%clips"); strings.Contains(text, "timed and delayed messages take") {
+		t.Errorf("the new topic has the size of old messages:\n%s", text)
 	}
 }
 

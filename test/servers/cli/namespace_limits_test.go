@@ -32,7 +32,8 @@ func TestNamespaceLimitsBindAConfinedUser(t *testing.T) {
 	g.expect(g.admin, "quota list --namespace test", true, "500")
 	g.expect(team, "quota delete --namespace test", false, "has no permission")
 	g.expect(team, "namespace limit test --topics 9", false, "has no permission")
-	g.expect(team, "namespace list", false, "has no permission")
+	g.expect(team, "namespace list -o json", true, `"name":"test"`)
+	g.expect(team, "namespace list --namespace prod", false, "has no permission")
 	g.expect(team, "topic create test%mine -q 2", true, "")
 	g.expect(team, "topic update test%mine --retention 3650d", false, "the limit is 7d")
 	g.expect(team, "topic create test%huge -q 1024", false, "1026 queues")
@@ -40,6 +41,12 @@ func TestNamespaceLimitsBindAConfinedUser(t *testing.T) {
 	g.expect(g.admin, "topic expand test%mine -q 4 --dry-run", true, "would be expanded")
 	g.expect(team, "namespace list --namespace test -o json", true, `"used":{"queues":2,"retentionHours":0,"topics":1}`)
 	g.expect(g.admin, "audit", true, "limit namespace")
+
+	g.expect(g.admin, "namespace describe tset", false, "namespace tset does not exist")
+	for _, words := range []string{"user confine x tset --role viewer", "namespace describe tset", "namespace limit tset --topics 1",
+		"quota set --namespace tset --messages 1"} {
+		g.expect(g.admin, words, true, "namespace tset has no topics yet: did you mean test?")
+	}
 }
 
 func TestNamespaceLimitsReachSlaves(t *testing.T) {

@@ -18,7 +18,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/apierror"
-	"github.com/goddard-mq/goddard/internal/console/watch"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -98,7 +97,7 @@ const timerCursor = "%d:%d:%s"
 
 func ListTimers(ctx context.Context, c *api.Call, in *timerQuery) (*TimerList, error) {
 	list := &TimerList{Query: *in, Timers: []timerRow{}, Topics: []topicCount{}}
-	counts, err := messageadmin.TimerCounts(ctx, c.Admin, c.Target)
+	counts, err := messageadmin.TimerCounts(ctx, c.Admin, c.Target, c.Namespace)
 	if errors.Is(err, messageadmin.ErrNoTimerList) {
 		list.Unknown = true
 		return list, nil
@@ -106,7 +105,7 @@ func ListTimers(ctx context.Context, c *api.Call, in *timerQuery) (*TimerList, e
 	if err = c.Partial(err); err != nil {
 		return nil, err
 	}
-	for _, topic := range slices.Sorted(maps.Keys(watch.KeysWithin(c.Namespace, counts))) {
+	for _, topic := range slices.Sorted(maps.Keys(counts)) {
 		list.Topics = append(list.Topics, topicCount{topic, counts[topic]})
 		list.Total += counts[topic]
 	}
