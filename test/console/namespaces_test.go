@@ -23,6 +23,7 @@ func TestUsageOfANamespace(t *testing.T) {
 	b.press("td a", "media")
 	b.find("#full", "Sends to namespace media are refused")
 	b.find("#topics td", "media%clips")
+	b.find("[data-open=limit]", "Set limits")
 	b.until(`document.querySelectorAll("#charts canvas").length === 3`)
 	b.screenshot("namespace", true)
 	b.show(360, 740, "light")

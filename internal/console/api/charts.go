@@ -46,7 +46,7 @@ func (c *Call) NewChart(title string, u display.Unit, s watch.Span, lines ...str
 	ch := display.Chart{Title: title, Unit: u, Start: s.Start(now), Step: s.Step}
 	for i := 0; i < len(lines); i += 2 {
 		key := c.Snap.Cluster + "/" + lines[i+1]
-		values := c.History.Read(key, s, now)
+		values := c.History.Read(key, s.Since(c.Shared.NamespaceDeletedAt(watch.NamespaceOf(lines[i+1]))), now)
 		line := display.Series{Name: lines[i], Values: make([]display.Point, len(values)), Now: display.Point(c.History.Newest(key, now))}
 		for j, v := range values {
 			line.Values[j] = display.Point(v)

@@ -43,7 +43,11 @@ func (o *Operation) TakesNamespace() bool {
 
 // CheckConfinement returns an error if the user is confined to a namespace, and the operation concerns the cluster.
 func CheckConfinement(u *account.User, o *Operation) error {
-	if u.Namespace == "" || o.TakesNamespace() || slices.Contains([]string{"account", "reference", "activity"}, o.Section()) {
+	admitted := o.TakesNamespace() || o.Section() == "account" || o.Section() == "reference"
+	if o.Needs == account.Manager {
+		admitted = o.delegated
+	}
+	if u.Namespace == "" || admitted {
 		return nil
 	}
 	return apierror.Refused(http.StatusForbidden, "user %s is confined to the namespace %s", u.Name, u.Namespace)

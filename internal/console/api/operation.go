@@ -26,6 +26,7 @@ type Operation struct {
 	Frequent     bool     // programs use it all the time, so the audit log has only one entry a minute for each of them
 	ReadOnly     bool     // it changes nothing, although its method is not GET
 	strict       bool     // it refuses unknown parameters in the query
+	delegated    bool     // the admin of a namespace may call it
 	MaxBody      int64    // largest body of a request, bytes
 	memory       int      // bytes that are reserved for messages before it runs
 	Media        []string // media types of the result if it is a file
@@ -90,6 +91,12 @@ func (o *Operation) File(media ...string) *Operation {
 // Strictly marks a read that refuses unknown parameters, as every change does. Released reads must go on ignoring them.
 func (o *Operation) Strictly() *Operation {
 	o.strict = true
+	return o
+}
+
+// Delegated opens an operation that needs the role admin to the admin of a namespace. It must stay within that namespace.
+func (o *Operation) Delegated() *Operation {
+	o.delegated = true
 	return o
 }
 

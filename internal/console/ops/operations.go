@@ -38,8 +38,8 @@ func Operations() []*api.Operation {
 			"preview the warnings about a topic change", topicops.PlanTopic),
 		api.Operate("PUT /topics/{topic}", account.Operator, "change a topic", topicops.ChangeTopic),
 		api.Operate("GET /topics/{topic}/purge/plan", account.Viewer, "preview the purge of a topic", topicops.PlanPurge),
-		api.Operate("POST /topics/{topic}/purge", account.Manager, "purge a topic", topicops.PurgeTopic),
-		api.Operate("DELETE /topics/{topic}", account.Manager, "delete a topic", topicops.DeleteTopic),
+		api.Operate("POST /topics/{topic}/purge", account.Manager, "purge a topic", topicops.PurgeTopic).Delegated(),
+		api.Operate("DELETE /topics/{topic}", account.Manager, "delete a topic", topicops.DeleteTopic).Delegated(),
 		api.Operate("GET /topics/{topic}/tail", account.Viewer, "follow new messages (server-sent events)", messageops.TailTopic),
 		api.Operate("POST /topics/{topic}/messages", account.Operator, "send a message", messageops.SendMessage).Often().WithMessage(),
 		api.Operate("POST /topics/{topic}/messages/batch", account.Operator, "send many messages", messageops.SendBatch).Often().WithMessage(),
@@ -63,7 +63,7 @@ func Operations() []*api.Operation {
 		api.Operate("POST /groups", account.Operator, "create a consumer group", groupops.CreateGroup),
 		api.Operate("GET /groups/{group}", account.Viewer, "show a consumer group", groupops.ShowGroup).ShownBy("group").FromBrokers(),
 		api.Operate("PUT /groups/{group}", account.Operator, "change a consumer group", groupops.ChangeGroup),
-		api.Operate("DELETE /groups/{group}", account.Manager, "delete a consumer group", groupops.DeleteGroup),
+		api.Operate("DELETE /groups/{group}", account.Manager, "delete a consumer group", groupops.DeleteGroup).Delegated(),
 		api.Operate("GET /groups/{group}/members/{client}", account.Viewer, "show a member of a consumer group", groupops.ShowMember).
 			ShownBy("member").FromBrokers(),
 		api.Operate("POST /groups/{group}/pause", account.Operator, "pause a member of a consumer group", groupops.PauseMember),
@@ -84,7 +84,7 @@ func Operations() []*api.Operation {
 		api.Operate("GET /dead-letters/{group}/export", account.Viewer, "download the dead letters of a group", deadletterops.ExportDeadLetters).
 			File(api.KindJSONL, api.KindCSV),
 		api.Operate("POST /dead-letters/{group}/resend", account.Operator, "resend dead letters", deadletterops.ResendDeadLetters),
-		api.Operate("DELETE /dead-letters/{group}", account.Manager, "delete the dead letters of a group", deadletterops.ClearDeadLetters),
+		api.Operate("DELETE /dead-letters/{group}", account.Manager, "delete the dead letters of a group", deadletterops.ClearDeadLetters).Delegated(),
 		api.Operate("GET /jobs/{job}", account.Viewer, "show the progress of a job", deadletterops.ShowJob).ShownBy("job"),
 		api.Operate("DELETE /jobs/{job}", account.Operator, "stop a job", deadletterops.StopJob),
 
@@ -129,7 +129,7 @@ func Operations() []*api.Operation {
 		api.Operate("DELETE /access/{name}/rights", account.Manager, "remove a right", accessops.RevokeRight),
 		api.Operate("GET /access/{name}/check", account.Manager, "check whether a user may do something", accessops.ExplainRight),
 		api.Operate("GET /activity", account.Manager, "show the activity of a user", accessops.ShowActivity).
-			ShownBy("activity").WithSearch().Strictly(),
+			ShownBy("activity").WithSearch().Strictly().Delegated(),
 		api.Operate("GET /namespaces/{name}", account.Viewer, "show the usage of a namespace", accessops.ShowNamespace).ShownBy("namespace"),
 		api.Operate("GET /namespaces", account.Viewer, "list namespaces", accessops.ListNamespaces).ShownBy("namespaces"),
 		api.Operate("PUT /namespace-limits", account.Manager, "limit a namespace", accessops.LimitNamespace),

@@ -78,6 +78,12 @@ func (s *Store) update(ctx context.Context, plan func() (op metadata.Op, revisio
 	return metadata.ErrUnavailable
 }
 
+// NamespaceDeletedAt returns when a namespace was last deleted, or the zero time if that is unknown.
+func (s *Store) NamespaceDeletedAt(name string) time.Time {
+	deletion, _ := s.metadata.DeletedNamespace(name)
+	return deletion.Finished
+}
+
 // GroupDeletedAt returns when a consumer group with a name was last deleted, or the zero time if that is unknown.
 func (s *Store) GroupDeletedAt(group string) time.Time {
 	if e, _ := s.metadata.Get(metadata.Groups, group); e.DeletedAt > 0 {

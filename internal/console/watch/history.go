@@ -254,7 +254,7 @@ func (h *History) Read(name string, s Span, now time.Time) []float64 {
 	for i := range points {
 		sum, n := 0.0, 0
 		for cell := first + int64(i)*each; cell < first+int64(i+1)*each; cell++ {
-			if cell > last || cell <= last-r.cells {
+			if cell > last || cell <= last-r.cells || cell*r.step < s.since.Unix() {
 				continue
 			}
 			if bits := binary.BigEndian.Uint32(data[cell%r.cells*cellBytes:]); bits != 0 {

@@ -19,6 +19,13 @@ type Span struct {
 	ring  int
 	n     int64     // number of points
 	start time.Time // of the first point; zero if the span ends now
+	since time.Time // cells that begin earlier are not read
+}
+
+// Since returns the same span without the values from before a time.
+func (s Span) Since(t time.Time) Span {
+	s.since = t
+	return s
 }
 
 // SpanOf returns the span with a name, which ends now. The default is the last hour.

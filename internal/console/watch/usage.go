@@ -6,8 +6,10 @@ package watch
 import (
 	"context"
 	"math"
+	"strings"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
 	"github.com/goddard-mq/goddard/internal/admin/findings"
@@ -22,6 +24,16 @@ const (
 	SeriesBytesIn      = "bytes-in/"
 	SeriesBytesOut     = "bytes-out/"
 )
+
+// NamespaceOf returns the namespace that a series is about, or that has its topic or group. It returns "" for other series.
+func NamespaceOf(series string) string {
+	kind, name, _ := strings.Cut(series, "/")
+	switch kind + "/" {
+	case SeriesStored, SeriesNamespaceIn, SeriesNamespaceOut, SeriesBytesIn, SeriesBytesOut:
+		return name
+	}
+	return namespace.OfName(name)
+}
 
 // readUsage sets the usage of the namespaces, unless a part of it is unknown. A sum that is too low would look like a trend.
 func (w *ClusterWatch) readUsage(ctx context.Context, a *admin.Conn, s *Snapshot) {
@@ -54,10 +66,10 @@ func (s *Snapshot) Room() (bytes float64, known bool) {
 const minTrendPoints = 6
 
 // Trend returns by how much a series rises per second, and the time from its first value to its last. That time is 0 if there
-// are too few values. The trend is the straight line that fits best to all that the history has.
-func (h *History) Trend(name string, now time.Time) (perSecond float64, over time.Duration) {
+// are too few values. The trend is the straight line that fits best to all values since a time.
+func (h *History) Trend(name string, since, now time.Time) (perSecond float64, over time.Duration) {
 	for _, length := range []string{"14d", "6h"} { // The points of the first are too far apart for a new series.
-		span := SpanOf(length)
+		span := SpanOf(length).Since(since)
 		var n, sumX, sumY, sumXX, sumXY, first, last float64
 		for i, y := range h.Read(name, span, now) {
 			if math.IsNaN(y) {

@@ -36,8 +36,16 @@ func TestTrend(t *testing.T) {
 			now = begin.Add(time.Duration(i) * row.step)
 			h.add(row.name, time.Time{}, now, row.value(now.Sub(begin).Seconds()))
 		}
-		if got, over := h.Trend(row.name, now); math.Abs(got-row.want) > 0.01 || over != row.wantOver {
+		if got, over := h.Trend(row.name, time.Time{}, now); math.Abs(got-row.want) > 0.01 || over != row.wantOver {
 			t.Errorf("%s: %g a second over %s, want %g over %s", row.name, got, over, row.want, row.wantOver)
+		}
+	}
+	if _, over := h.Trend("shrinks", begin.Add(40*time.Hour), begin.Add(48*time.Hour)); over != 8*time.Hour {
+		t.Errorf("8 hours after a deletion, the trend covers %s", over)
+	}
+	for series, want := range map[string]string{SeriesStored + "media": "media", SeriesTopic + "media%clips": "media", SeriesTopic + "media": ""} {
+		if got := NamespaceOf(series); got != want {
+			t.Errorf("%s is in the namespace %q, want %q", series, got, want)
 		}
 	}
 }

@@ -43,7 +43,10 @@ func TestNoOperationLeavesTheNamespaceOfItsUser(t *testing.T) {
 	variants := r.plantSecrets()
 	var timers messageops.TimerList
 	r.must("GET", "/timers", nil, &timers)
+	r.must("POST", "/topics", map[string]any{"name": "prod%wages", "queues": 1}, nil)
+	r.must("PUT", "/quotas", map[string]any{"kind": "namespace", "name": "prod", "messages": 4711}, nil)
 	variants = append(variants,
+		map[string]string{"name": "prod", "kind": "namespace", "confirm": "yes"},
 		map[string]string{"q": "a", "handle": timers.Timers[0].Handle},
 		map[string]string{"key": variants[4]["key"], "transaction": variants[0]["transaction"], "outcome": "commit"})
 	for _, o := range ops.Operations() {
@@ -54,7 +57,7 @@ func TestNoOperationLeavesTheNamespaceOfItsUser(t *testing.T) {
 			path, body := withParameters(o, values)
 			status, text := r.callAs("eve", confinedPassword, o.Method, path, body, nil)
 			text = strings.NewReplacer("test%salaries", "", "test%payroll", "").Replace(text)
-			for _, secret := range []string{secretText, "salaries", "payroll"} {
+			for _, secret := range []string{secretText, "salaries", "payroll", "wages"} {
 				if strings.Contains(text, secret) {
 					t.Errorf("%s %s shows %q: %.300s", o.Method, path, secret, text)
 				}
@@ -69,6 +72,9 @@ func TestNoOperationLeavesTheNamespaceOfItsUser(t *testing.T) {
 	r.must("GET", "/transactions", nil, &transactions)
 	r.must("GET", "/timers", nil, &timers)
 	r.must("GET", "/topics/salaries", nil, nil)
+	if _, text := r.call("GET", "/namespaces/prod", nil, nil); !strings.Contains(text, "wages") || !strings.Contains(text, `"messages":4711`) {
+		t.Errorf("the other namespace is now %s", text)
+	}
 	if len(transactions.Transactions) != 1 || len(timers.Timers) != 1 {
 		t.Errorf("%d transactions and %d timed messages are left", len(transactions.Transactions), len(timers.Timers))
 	}

@@ -5,11 +5,9 @@ package accessops
 
 import (
 	"context"
-	"net/http"
 
 	"github.com/goddard-mq/goddard/internal/admin/change"
 	"github.com/goddard-mq/goddard/internal/console/api"
-	"github.com/goddard-mq/goddard/internal/console/apierror"
 )
 
 type namespaceRemoval struct {
@@ -19,9 +17,6 @@ type namespaceRemoval struct {
 
 // DeleteNamespace deletes a namespace with all that it has.
 func DeleteNamespace(ctx context.Context, c *api.Call, in *namespaceRemoval) (*api.DoneWarned, error) {
-	if own := c.User.Namespace; own != "" { // Such a user has the role admin only in its namespace, whose limits it must not remove.
-		return nil, apierror.Refused(http.StatusForbidden, "user %s is confined to the namespace %s", c.User.Name, own)
-	}
 	plan, err := c.Approve(ctx, &change.DeleteNamespace{Namespace: in.Name}, in.Confirming)
 	if err != nil {
 		return nil, err

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/namespace"
+	"github.com/goddard-mq/goddard/internal/access/quota"
 	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
 	"github.com/goddard-mq/goddard/internal/console/api"
 	"github.com/goddard-mq/goddard/internal/console/apierror"
@@ -55,7 +56,7 @@ func (t *trend) forecastDisks(c *api.Call) {
 
 // trendOf returns the trend of a namespace, or nil if the history is too short.
 func trendOf(c *api.Call, n accessadmin.MeasuredNamespace) *trend {
-	perSecond, over := c.History.Trend(c.Snap.Cluster+"/"+watch.SeriesStored+n.Name, time.Now())
+	perSecond, over := c.History.Trend(c.Snap.Cluster+"/"+watch.SeriesStored+n.Name, c.Shared.NamespaceDeletedAt(n.Name), time.Now())
 	if over == 0 {
 		return nil
 	}
@@ -114,6 +115,7 @@ type namespaceQuery struct {
 type namespacePage struct {
 	namespaceRow
 	api.PageInfo
+	Quota  *quota.Quota                `json:"quota,omitempty" doc:"quota of the namespace at each server; absent if it has none"`
 	Range  string                      `json:"range" doc:"length of the period that the charts cover"`
 	Charts []display.Chart             `json:"charts" doc:"charts of the stored bytes, and of the messages and bytes per second"`
 	Topics []accessadmin.MeasuredTopic `json:"topics" doc:"topics on this page, including those of retries and dead letters, the largest first"`
@@ -144,6 +146,15 @@ func ShowNamespace(ctx context.Context, c *api.Call, in *namespaceQuery) (*names
 		c.NewChart("Stored bytes", display.Bytes, span, "", watch.SeriesStored+in.Name),
 		c.NewChart("Messages", display.PerSecond, span, "In", watch.SeriesNamespaceIn+in.Name, "Out", watch.SeriesNamespaceOut+in.Name),
 		c.NewChart("Bytes", display.BytesPerSecond, span, "In", watch.SeriesBytesIn+in.Name, "Out", watch.SeriesBytesOut+in.Name),
+	}
+	listing, err := accessadmin.Quotas(ctx, c.Admin, c.Target)
+	for _, q := range listing.Quotas {
+		if q.Subject == (quota.Subject{Kind: quota.Namespace, Name: in.Name}) {
+			p.Quota = &q
+		}
+	}
+	if err != nil { // The rest of the page is still of use.
+		c.Warnings = append(c.Warnings, err.Error())
 	}
 	return p, nil
 }
