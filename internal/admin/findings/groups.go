@@ -100,7 +100,7 @@ func (j *judgement) consumers() {
 		default:
 			j.add(NoProgress, Warning, OfGroup, u.Group, j.showGroup(u.Group),
 				protocol.Say("Members are connected, but have finished none of %d unread messages for %s. If their handlers hang, restart them.",
-					u.Waiting, protocol.Since(since))).Since = since
+					u.Waiting, protocol.Since(since)).And(protocol.Say("If their jobs take that long, raise stuckConsumerTimeout."))).Since = since
 		}
 	}
 	for _, group := range j.Idle {

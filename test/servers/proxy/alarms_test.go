@@ -15,6 +15,7 @@ import (
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/findings"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
@@ -139,6 +140,55 @@ func TestWorkerWithALongRetryRaisesNoAlarm(t *testing.T) {
 		r.sendAt(r.brokers[1], "waits")
 		w.pass(3 * time.Minute)
 		w.want("it works on a retry")
+	})
+}
+
+// A broker that has a blocking message looks at it again for each request of a tool.
+func TestBlockingMessageOfAnotherGroupHidesNoWork(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r, w := jobQueue(t, 0)
+		r.group("blocked", func(g *protocol.SubscriptionGroupConfig) { g.ConsumeMessageOrderly = true })
+		r.sendAt(r.brokers[0], "long")
+		r.sendAt(r.brokers[0], "next")
+		w.takeAt("broker-a", 1)
+		other := r.connect()
+		other.ctx = w.ctx
+		req := receiveOf("T", time.Hour)
+		req.Group = named("blocked")
+		req.BatchSize = 1
+		other.take(1, req)
+		w.pass(2 * time.Minute)
+		r.sendAt(r.brokers[1], "waits")
+		w.pass(2 * time.Minute)
+		w.want("it works on a long job")
+		checks, err := groupadmin.CheckGroups(w.ctx, w.admin, admin.Target{}, "blocked")
+		must(t, err)
+		if f := checks["broker-a"].Faults; len(f) != 1 || f[0].Kind != protocol.FaultBlockingMessage {
+			t.Errorf("the other group has the faults %+v, want a blocking message", f)
+		}
+		w.pass(2 * time.Minute)
+		w.want("it hangs", protocol.UnattendedInFlight)
+	})
+}
+
+func TestNoProgressCountsTheNewMessagesOfOtherBrokers(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r, w := jobQueue(t, 0)
+		w.pass(6 * time.Minute)
+		r.sendAt(r.brokers[0], "long")
+		w.takeAt("broker-a", 1)
+		w.pass(4 * time.Minute)
+		r.sendAt(r.brokers[1], "second")
+		r.sendAt(r.brokers[1], "third")
+		w.pass(30 * time.Second)
+		w.want("no job has waited for long")
+		w.pass(time.Minute)
+		checks, err := groupadmin.CheckGroups(w.ctx, w.admin, admin.Target{}, "G")
+		must(t, err)
+		got := findings.Unattended(checks, protocol.UnattendedInFlight)
+		if len(got) != 1 || got[0].Waiting != 3 || time.Since(time.UnixMilli(got[0].Since)).Truncate(time.Minute) != 5*time.Minute {
+			t.Errorf("got %+v, want 3 messages, and no progress for 5 minutes", got)
+		}
 	})
 }
 

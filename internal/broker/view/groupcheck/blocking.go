@@ -75,7 +75,7 @@ func (t *Tables) MayHave(h *pop.Head, popsAfter time.Time) bool {
 	return last.PulledAt > popsAfter.UnixNano()
 }
 
-// RecheckHeads updates the blocking messages between two checks, and keeps the other faults.
+// RecheckHeads updates the blocking messages between two checks, and keeps the other results of the last check.
 func (c *Checker) RecheckHeads() {
 	c.checking.Lock()
 	defer c.checking.Unlock()
@@ -86,7 +86,7 @@ func (c *Checker) RecheckHeads() {
 		return
 	}
 	maps.DeleteFunc(found, func(k key, _ *protocol.GroupFault) bool { return k.kind == protocol.FaultBlockingMessage })
-	p := &pass{Checker: c, limits: c.cfg.Limits(), now: c.cfg.Now(), found: found}
+	p := &pass{Checker: c, limits: c.cfg.Limits(), now: c.cfg.Now(), found: found, work: c.work, suspected: c.suspected}
 	p.checkHeads()
 	p.now = checkedAt
 	c.publish(p)

@@ -74,7 +74,7 @@ type Checker struct {
 	checkedAt time.Time
 	faults    map[key]*protocol.GroupFault
 	counts    map[string]int // by kind
-	// work and suspected are those of the last pass.
+	// work and suspected are those of the last pass. They change only while checking is held, too.
 	work      []protocol.GroupWork
 	suspected []protocol.GroupFault
 

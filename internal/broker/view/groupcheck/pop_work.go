@@ -104,13 +104,13 @@ func (p *pass) reportWork(group, topic string, w *work) {
 	if report.Finishes || report.Busy {
 		p.work = append(p.work, report)
 	}
-	if w.lag > 0 && p.now.Sub(w.waiting) >= patience {
-		p.suspected = append(p.suspected, protocol.GroupFault{
-			Kind:    protocol.UnattendedInFlight,
-			Group:   group,
-			Topic:   topic,
-			Waiting: w.lag,
-			Since:   w.waiting.UnixMilli(),
-		})
+	if w.lag == 0 || report.Finishes {
+		return
 	}
+	// Messages that have not waited for long get no time. They count only if those of another broker have.
+	unread := protocol.GroupFault{Kind: protocol.UnattendedInFlight, Group: group, Topic: topic, Waiting: w.lag}
+	if p.now.Sub(w.waiting) >= patience {
+		unread.Since = w.waiting.UnixMilli()
+	}
+	p.suspected = append(p.suspected, unread)
 }
