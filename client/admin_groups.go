@@ -72,6 +72,7 @@ func (a *Admin) groupRequest(
 }
 
 // CreateGroup creates a consumer group on all brokers. If the group already exists, the error wraps [ErrExists].
+// A group with the attribute "lite.bind.topic" is orderly by default.
 //
 // A consumer lane is a group that takes over some messages of another group, for example for a canary release. To
 // create one, set the attribute "lane.of" to the name of an existing group, the base group. Select the lane's messages
@@ -81,6 +82,7 @@ func (a *Admin) CreateGroup(ctx context.Context, group string, settings GroupSet
 	op := "create group " + group
 	group = a.cfg.cluster.fullName(group)
 	defaults := protocol.NewSubscriptionGroupConfig(group)
+	defaults.ConsumeMessageOrderly = settings.Attributes["lite.bind.topic"] != ""
 	if base := settings.Attributes[protocol.AttrLaneOf]; base != "" {
 		if defaults, err = groupadmin.NewLane(ctx, a.a, a.oneCluster(), group, a.cfg.cluster.fullName(base)); err != nil {
 			return a.failure(op, err)

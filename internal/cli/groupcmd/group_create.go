@@ -26,6 +26,7 @@ func newGroupCreate() *cobra.Command {
 		Long: "Create consumer groups on all brokers of a cluster.\n\n" +
 			"If this fails at some brokers, repeat it: a group with the same settings is created where it is\n" +
 			"missing.\n\n" +
+			"A group with the attribute lite.bind.topic is orderly, unless you add --orderly=false.\n\n" +
 			"With --lane-of, the group is a lane for a canary release: it gets the messages that --lane-filter or\n" +
 			"--lane-percent selects, and its base group gets the others. A lane begins with the retries and the\n" +
 			"order of its base. Creating it needs the right to change the base.",
@@ -65,6 +66,9 @@ func createGroup(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, s *
 	inherited := cfg.Attributes
 	if err := s.apply(cmd.Flags(), cfg); err != nil {
 		return err
+	}
+	if cfg.Attributes["+lite.bind.topic"] != "" && !cmd.Flags().Changed("orderly") {
+		cfg.ConsumeMessageOrderly = true // Otherwise a push consumer handles the messages of a lite topic concurrently.
 	}
 	for change, value := range inherited {
 		if _, given := cfg.Attributes[change]; !given {

@@ -24,3 +24,19 @@ func TestBindingToATopicThatIsNoLiteParent(t *testing.T) {
 		}
 	}
 }
+
+func TestNewLiteGroupIsOrderly(t *testing.T) {
+	t.Parallel()
+	r := startKind(t, "lite", false)
+	r.run("group create old")
+	for line, want := range map[string]bool{
+		"group create a --attribute lite.bind.topic=T":                 true,
+		"group create b --attribute lite.bind.topic=T --orderly=false": false,
+		"group create c": false,
+		"group update old --attribute lite.bind.topic=T": false,
+	} {
+		if got := r.run(line); strings.Contains(got, ", orderly") != want {
+			t.Errorf("goddard %s prints %q, want an orderly group: %v", line, got, want)
+		}
+	}
+}

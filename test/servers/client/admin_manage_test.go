@@ -108,3 +108,14 @@ func TestAdminManagesOffsets(t *testing.T) {
 	_, err := a.ResetQueueOffset(ctx, "billing", q, client.AtOffset(4))
 	wantError(t, err, client.CodeClient)
 }
+
+func TestNewLiteGroupIsOrderly(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	a := openAdmin(t, clienttest.Start(t, 1).Option())
+	lite := client.Attributes{"lite.bind.topic": "chats"}
+	wantError(t, a.CreateGroup(ctx, "readers", client.GroupSettings{Attributes: lite}), nil)
+	wantResult(t, client.GroupInfo{MaxRetries: 16, Orderly: true, Attributes: lite})(a.Group(ctx, "readers"))
+	wantError(t, a.CreateGroup(ctx, "unordered", client.GroupSettings{Attributes: lite, Orderly: new(false)}), nil)
+	wantResult(t, client.GroupInfo{MaxRetries: 16, Attributes: lite})(a.Group(ctx, "unordered"))
+}
