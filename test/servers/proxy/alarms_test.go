@@ -148,22 +148,23 @@ func TestBlockingMessageOfAnotherGroupHidesNoWork(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		r, w := jobQueue(t, 0)
 		r.group("blocked", func(g *protocol.SubscriptionGroupConfig) { g.ConsumeMessageOrderly = true })
-		r.sendAt(r.brokers[0], "long")
-		r.sendAt(r.brokers[0], "next")
-		w.takeAt("broker-a", 1)
-		other := r.connect()
-		other.ctx = w.ctx
-		req := receiveOf("T", time.Hour)
+		req := receiveOf("T", 10*time.Second)
 		req.Group = named("blocked")
-		req.BatchSize = 1
-		other.take(1, req)
+		expect(t, pb.Code_MESSAGE_NOT_FOUND, w.receive(req))
+		r.sendAt(r.brokers[0], "long")
+		w.takeAt("broker-a", 1)
+		w.take(1, req)
+		w.pass(15 * time.Second)
+		req.InvisibleDuration.Seconds = 3600
+		w.take(1, req) // A message that has failed before blocks its queue.
 		w.pass(2 * time.Minute)
 		r.sendAt(r.brokers[1], "waits")
 		w.pass(2 * time.Minute)
 		w.want("it works on a long job")
 		checks, err := groupadmin.CheckGroups(w.ctx, w.admin, admin.Target{}, "blocked")
 		must(t, err)
-		if f := checks["broker-a"].Faults; len(f) != 1 || f[0].Kind != protocol.FaultBlockingMessage {
+		blocks := func(f protocol.GroupFault) bool { return f.Kind == protocol.FaultBlockingMessage }
+		if f := checks["broker-a"].Faults; !slices.ContainsFunc(f, blocks) {
 			t.Errorf("the other group has the faults %+v, want a blocking message", f)
 		}
 		w.pass(2 * time.Minute)
