@@ -61,7 +61,7 @@ func (c *Checker) TopicWithoutCosts(ctx context.Context, topic string, before, c
 	warnings := slices.Concat(unreadable(changed), c.removedQueues(ctx, topic, before, changed),
 		c.history(ctx, topic, before, changed), c.retention(before, changed),
 		duplicates(topic, before, after), c.reordered(ctx, before, after), c.tier(before, changed), c.lite(before, changed),
-		compacted(topic, before, after), closedKeys(topic, before, after))
+		compacted(topic, before, after), closedKeys(topic, before, after), priorities(topic, before, after))
 	return append(warnings, c.uncheckedSettings(changed)...)
 }
 

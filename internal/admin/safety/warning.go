@@ -21,7 +21,7 @@ const (
 	Sends        Kind = "sends"        // brokers refuse sends earlier, or for some keys
 	Queues       Kind = "queues"       // says what becomes of the unread messages in removed queues
 	InUse        Kind = "in-use"       // a group has members or unread messages
-	Order        Kind = "order"        // keys go to other queues
+	Order        Kind = "order"        // messages lose the order of their keys or priorities
 	Growth       Kind = "growth"       // an ordered topic gets more queues, and keeps its order
 	Duplicates   Kind = "duplicates"   // duplicates can pass a deduplication window
 	NoTier       Kind = "no-tier"      // a tiered topic is at brokers without a tiered store

@@ -143,6 +143,7 @@ func TestChangesOfATopic(t *testing.T) {
 		const (
 			tiered    = "tiered.local.time=1"
 			lite      = "message.type=LITE"
+			priority  = "message.type=PRIORITY"
 			compacted = protocol.AttrCleanupPolicy + "=" + protocol.CleanupCompaction
 			window    = protocol.AttrDedupWindow + "=10m"
 			byKey     = protocol.AttrDedupBy + "=" + protocol.DedupByKey
@@ -192,6 +193,11 @@ func TestChangesOfATopic(t *testing.T) {
 			{"a compacted topic does not change", at(with(compacted)), at(with(compacted)), "", ""},
 			{"a compacted topic takes no sends", at(with(compacted)), at(readOnly(with(compacted))), "", ""},
 			{"a compacted topic takes sends again", at(readOnly(with(compacted))), at(with(compacted)), "", ""},
+
+			{"priorities at one group", at(with()), at(with(priority)), "", ""},
+			{"priorities at two groups", at(with(), with()), at(with(priority), with(priority)), "order", "is on 2 broker groups"},
+			{"priorities get a second group", at(with(priority)), at(with(priority), with(priority)), "order", "only within a group"},
+			{"priorities stay at two groups", at(with(priority), with(priority)), at(with(priority)), "", ""},
 
 			{"a window at one group", nil, at(with(window)), "", ""},
 			{"a window at two groups", at(with(window)), at(with(window), with(window)), "duplicates", "for 10m after"},

@@ -81,6 +81,11 @@ func TestPriorityTopicStaysOnOneGroup(t *testing.T) {
 	if out := run(t, c, "", "topic", "describe", "urgent").out; strings.Contains(out, "broker-a") == strings.Contains(out, "broker-b") {
 		t.Errorf("the topic is not on one group:\n%s", out)
 	}
+	must(t, c, "", "topic", "create", "spread")
+	awaitTopic(t, c, "spread")
+	if got := run(t, c, "", "topic", "update", "spread", "-a", "message.type=PRIORITY"); got.code != exitOK || !strings.Contains(got.err, reason) {
+		t.Errorf("an update on two groups: code %d, said %q", got.code, got.err)
+	}
 }
 
 func TestPrefetchIsCheckedAndShown(t *testing.T) {
