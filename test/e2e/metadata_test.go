@@ -366,7 +366,7 @@ func testApplyManyDefinitions(t *testing.T) {
 		return run(t, text, "cluster", "apply", "-", "-n", c.clients().nameServer)
 	}
 	bad := strings.Replace(file, "topic-00001\n", "topic-00001\n    attributes: {reserve.time: long}\n", 1)
-	if r := apply(bad); r.code != 1 || !strings.Contains(r.err, "line 6: topic topic-00001: attribute reserve.time: value is not a number") || strings.Contains(c.admin("cluster export"), "name:") {
+	if r := apply(bad); r.code != 1 || !strings.Contains(r.err, "line 6: topic topic-00001: attribute reserve.time: value is not a whole number") || strings.Contains(c.admin("cluster export"), "name:") {
 		t.Fatalf("a file that the brokers refuse: %+v", r)
 	}
 	for _, want := range []string{fmt.Sprintf("%d changes, 1 unchanged\n", 2*n), fmt.Sprintf("0 changes, %d unchanged\n", 2*n+1)} {

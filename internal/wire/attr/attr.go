@@ -136,7 +136,7 @@ func number(low, high int64) func(string) error {
 	return func(value string) error {
 		n, err := strconv.ParseInt(value, 10, 64)
 		if err != nil || len(value) > maxDigits {
-			return fmt.Errorf("%w a number: %.64q", protocol.ErrAttributeValue, value)
+			return fmt.Errorf("%w a whole number: %.64q", protocol.ErrAttributeValue, value)
 		}
 		if n < low || n > high {
 			return fmt.Errorf("%w in range(%d, %d)", protocol.ErrAttributeValue, low, high)

@@ -98,6 +98,9 @@ func TestPrefetchIsCheckedAndShown(t *testing.T) {
 		}
 	}
 	must(t, c, "", "group", "create", "workers", "--attribute", "member.prefetch=4321")
+	if got := run(t, c, "", "group", "update", "workers", "--attribute", "member.prefetch=1.5"); !strings.Contains(got.err, "not a whole number") {
+		t.Errorf("a fraction: said %q", got.err)
+	}
 	if out := run(t, c, "", "group", "describe", "workers").out; !strings.Contains(out, "PREFETCH") || !strings.Contains(out, "4321") {
 		t.Errorf("printed %q", out)
 	}
