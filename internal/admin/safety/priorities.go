@@ -15,7 +15,7 @@ func priorities(topic string, before, after Configs) Warnings {
 		return nil
 	}
 	return Warnings{{Order, protocol.Say(
-		"topic %s is on %d broker groups, and priorities hold only within a group, so urgent messages do not always come first. A new topic of the type PRIORITY gets one group",
+		"topic %s is on %d broker groups, and priorities hold only within a group: a topic that is created with this type gets one",
 		topic, groups)}}
 }
 
