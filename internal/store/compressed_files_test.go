@@ -177,7 +177,8 @@ func TestErrorNamesBothFormsOfAMissingFile(t *testing.T) {
 	path := c.Store.log.Files().Path(c.cfg.LogFileBytes)
 	succeed(t, c.Close())
 	succeed(t, c.disk.Remove(path))
-	if _, err := tryOpen(t, c.cfg, on(c.disk)); err == nil || !strings.Contains(err.Error(), " or "+path+" is missing") {
+	want := strings.Replace(path, ".compressed", " is missing, also with the suffix .compressed", 1)
+	if _, err := tryOpen(t, c.cfg, on(c.disk)); err == nil || want == path || !strings.Contains(err.Error(), want) {
 		t.Fatal(err)
 	}
 }
