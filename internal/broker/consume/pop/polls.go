@@ -24,8 +24,10 @@ type polls struct {
 
 	mu      vsync.Mutex
 	byTopic map[string]map[name]*waiting // by the topic of the subscription, and by its retry topics
-	closed  bool
-	running sync.WaitGroup
+	// byMembers counts the waiting notifications that name their member, by group.
+	byMembers map[string]int
+	closed    bool
+	running   sync.WaitGroup
 }
 
 // waiting holds the requests of a subscription.
@@ -125,6 +127,7 @@ var ErrPollingFull = &protocol.Error{Code: protocol.PollingFull, Remark: "too ma
 
 func (ps *polls) init(try func(*poll) outcome) {
 	ps.try, ps.held, ps.byTopic = try, make(chan struct{}, 1), map[string]map[name]*waiting{}
+	ps.byMembers = map[string]int{}
 }
 
 func (n name) storedTopics() [3]string {
@@ -134,11 +137,7 @@ func (n name) storedTopics() [3]string {
 // hold lets a request wait for a time. The request is tried again at once, because a message may have arrived since the last attempt.
 func (ps *polls) hold(p *poll, wait time.Duration, cfg *Config) {
 	ps.mu.Lock()
-	w := ps.byTopic[p.topic][p.name]
-	crowded := w != nil && w.lines[p.line()] != nil && w.lines[p.line()].Len() >= cfg.MaxPollsPerKey
-	// Each member sends a notification of its own, and a group may have any number of members.
-	full := ps.count.Load() >= int64(cfg.MaxPolls) || crowded && (p.takes || p.worker == nil)
-	if closed := ps.closed; closed || full {
+	if closed := ps.closed; closed || !ps.hasRoomLocked(p, cfg) {
 		ps.mu.Unlock()
 		if closed {
 			p.end(nil)
@@ -148,13 +147,32 @@ func (ps *polls) hold(p *poll, wait time.Duration, cfg *Config) {
 		return
 	}
 	defer ps.mu.Unlock()
-	w = ps.waitingLocked(p.name)
+	w := ps.waitingLocked(p.name)
 	w.add(p)
+	if p.notifiesMember() {
+		ps.byMembers[p.base()]++
+	}
 	p.in, p.timer = w, time.AfterFunc(wait, func() { ps.cancel(p) })
 	if ps.count.Add(1) == 1 {
 		background.Notify(ps.held)
 	}
 	ps.wakeLocked(w)
+}
+
+// notifiesMember reports whether the request is a notification that names its member.
+func (p *poll) notifiesMember() bool { return !p.takes && p.worker != nil }
+
+// hasRoomLocked reports whether one more request may wait.
+//
+// Each member sends notifications of its own, and a group may have any number of members. So MaxPollsPerKey does not apply to them.
+// Instead, a group gets half of the places that others leave, and the last quarter is kept for other requests.
+func (ps *polls) hasRoomLocked(p *poll, cfg *Config) bool {
+	free := cfg.MaxPolls - int(ps.count.Load())
+	if p.notifiesMember() {
+		return free > max(ps.byMembers[p.base()], cfg.MaxPolls/4)
+	}
+	w := ps.byTopic[p.topic][p.name]
+	return free > 0 && (w == nil || w.lines[p.line()] == nil || w.lines[p.line()].Len() < cfg.MaxPollsPerKey)
 }
 
 // waitingLocked returns the entry of a subscription, which it adds if necessary.
@@ -210,6 +228,12 @@ func (ps *polls) removeLocked(p *poll) {
 	w.remove(p)
 	p.timer.Stop()
 	ps.count.Add(-1)
+	if p.notifiesMember() {
+		group := p.base()
+		if ps.byMembers[group]--; ps.byMembers[group] == 0 {
+			delete(ps.byMembers, group)
+		}
+	}
 	ps.wakeYieldingLocked(w)
 	ps.forgetLocked(w)
 }

@@ -99,7 +99,12 @@ func (s *Service) portionOf(p *poll, c settings, grant *permit.Grant) (portion, 
 		p.repeats = true
 		return whole, answered
 	}
-	backlog := s.backlogOf(p, c)
+	// Each arrival and each acknowledgement has all requests tried that are set apart, so that must cost little.
+	full, enough := limited && p.apart && p.worker.IsFull(p.group, p.topic), 1
+	if !full {
+		enough = s.polls.members(p.name) * protocol.MaxPopMessages
+	}
+	backlog := s.backlogOf(p, c, enough)
 	if backlog == 0 { // A pop visits its queues anyway, which starts the group in them.
 		if !limited {
 			return portion{most: 1, share: 1}, answered
@@ -109,7 +114,7 @@ func (s *Service) portionOf(p *poll, c settings, grant *permit.Grant) (portion, 
 		}
 		return portion{}, answered
 	}
-	if p.pause = max(time.Until(p.claimAt), 0); p.pause > 0 {
+	if p.pause = max(time.Until(p.claimAt), 0); p.pause > 0 || full {
 		return portion{}, atLimit
 	}
 	share := min(s.polls.shareOf(p, backlog), grant.Count)
@@ -150,9 +155,8 @@ func (s *Service) forgo(p *poll) {
 	s.polls.dismiss(p)
 }
 
-// backlogOf returns about how many messages a request could take. It stops counting when there are enough for every member.
-func (s *Service) backlogOf(p *poll, c settings) (messages int) {
-	enough := s.polls.members(p.name) * protocol.MaxPopMessages
+// backlogOf returns about how many messages a request could take. It stops counting when there are enough.
+func (s *Service) backlogOf(p *poll, c settings, enough int) (messages int) {
 	for from := range s.sources(p.request, c) {
 		if messages += int(s.backlog(from, p.request, c)); messages >= enough {
 			break
@@ -203,8 +207,9 @@ func (ps *polls) eachRivalLocked(p *poll, use func(w *workers.Worker, wants int)
 			return
 		}
 	}
-	for key, l := range w.lines {
-		if key.interest != interest || key.paused || key.apart != nil {
+	for _, notify := range [...]bool{false, true} {
+		l := w.lines[line{interest: interest, notify: notify}]
+		if l == nil {
 			continue
 		}
 		for e := l.Front(); e != nil; e = e.Next() {

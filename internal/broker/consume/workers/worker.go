@@ -146,7 +146,7 @@ func (w *Worker) Room(group, topic string, want int, reserve bool) (n int, askin
 		return n, false
 	}
 	w.watchLocked(subscription{group, topic})
-	if w.refused || w.Held()+w.reserved >= w.Limit() {
+	if w.isFullLocked() {
 		return 0, false
 	}
 	if w.want == 0 {
@@ -154,6 +154,22 @@ func (w *Worker) Room(group, topic string, want int, reserve bool) (n int, askin
 		w.reportLocked()
 	}
 	return 0, true
+}
+
+// IsFull reports whether Room would return 0 without asking the home. If so, the requests of the subscription are woken when that may
+// have changed.
+func (w *Worker) IsFull(group, topic string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	full := w.Limit() > 0 && w.isFullLocked()
+	if full {
+		w.watchLocked(subscription{group, topic})
+	}
+	return full
+}
+
+func (w *Worker) isFullLocked() bool {
+	return w.credit == 0 && (w.refused || w.Held()+w.reserved >= w.Limit())
 }
 
 // Settle ends a reservation of Room. The messages that the worker has got must have been counted by Add.
