@@ -13,6 +13,8 @@ import (
 
 // identify records what the requests of a receive have to say about its client.
 func (s *service) identify(r *receiving, group *protocol.SubscriptionGroupConfig) error {
+	r.alone = group.DeliversToAll() || group.Pauses(r.from.id, r.from.addr.String())
+	r.prefetch = group.Prefetch() > 0
 	if !group.DeliversToAll() {
 		return nil
 	}

@@ -38,6 +38,9 @@ type receiving struct {
 	until       time.Time // end of the wait for messages
 	renewing    *session  // nil: the client sets invisible times itself
 
+	alone    bool // the answers of brokers depend on the client, so it cannot share a watch
+	prefetch bool // the group has the attribute member.prefetch
+
 	lookout *lookout  // nil unless the client is a simple consumer with further topics
 	since   time.Time // see session.firstReceives; zero in other groups
 }

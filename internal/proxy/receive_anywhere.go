@@ -22,6 +22,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
+// fullPause is the time between two pops at a master that lets no further notification wait.
+const fullPause = time.Second
+
 // popOutcome is the end of a pop.
 type popOutcome struct {
 	from *source
@@ -174,7 +177,10 @@ func (s *service) popFrom(receive context.Context, r *receiving, memory *metered
 func (s *service) notification(ctx context.Context, k *watchKey, master *remote, longPoll bool) (*remoting.Command, error) {
 	req := protocol.NotificationHeader{
 		ConsumerGroup: k.group, Topic: k.topic, QueueID: protocol.AnyQueue, Order: k.ordered, ExpType: k.expType, Exp: k.exp,
-		MemberFields: s.memberFields(k.member, k.firstReceive), ClientAddr: netip.AddrPortFrom(k.host, 0).String(),
+		MemberFields: s.memberFields(k.member, k.firstReceive),
+	}
+	if k.member != "" {
+		req.ClientAddr = netip.AddrPortFrom(k.host, 0).String()
 	}
 	if k.lite {
 		req.LiteClient = k.member
@@ -185,6 +191,18 @@ func (s *service) notification(ctx context.Context, k *watchKey, master *remote,
 	return master.callWithin(ctx, millis(req.PollTime)+brokerTimeout, &remoting.Command{Code: protocol.Notification, Header: header.Of(&req)})
 }
 
+// answerOf returns what the response to a notification says. resp may be nil.
+func answerOf(resp *remoting.Command) (answer protocol.NotificationResponse) {
+	switch {
+	case resp == nil:
+	case resp.Code != protocol.Success:
+		answer.PollingFull = resp.Code == protocol.PollingFull
+	case header.Decode(resp.Fields, &answer) != nil:
+		return protocol.NotificationResponse{}
+	}
+	return answer
+}
+
 // startNotification implements notifier.
 func (s *service) startNotification(w *watch, from *source, longPoll bool, minDuration time.Duration) {
 	s.tasks.start(func(ctx context.Context) {
@@ -192,6 +210,9 @@ func (s *service) startNotification(w *watch, from *source, longPoll bool, minDu
 		resp, err := s.notification(ctx, &w.watchKey, from.master, longPoll)
 		if resp != nil { // a pop finds the messages, or the reason for a refusal
 			err = nil
+		}
+		if answerOf(resp).PollingFull {
+			minDuration = max(minDuration, fullPause)
 		}
 		sleep.For(ctx, minDuration-time.Since(began))
 		w.notified(from, err)

@@ -46,6 +46,7 @@ type service struct {
 	limits    limits
 	requests  *intake.Limits
 	watches   watches
+	looks     places // see maxLooks
 	tasks     *tasks
 	cluster   *cluster
 	sessions  *sessions

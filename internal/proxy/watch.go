@@ -5,7 +5,6 @@ package proxy
 
 import (
 	"errors"
-	"maps"
 	"net/netip"
 	"slices"
 	"sync"
@@ -22,6 +21,12 @@ import (
 //   - A pop takes messages, and makes them invisible to other consumers.
 
 const (
+	// maxOwnWatches limits the watches that serve one client, although it could share one. Further clients share.
+	maxOwnWatches = 20_000
+	// maxPrefetchWatches replaces maxOwnWatches for groups with member.prefetch. In a shared watch, a member with room
+	// has to wait until those at their limit have had their turn.
+	maxPrefetchWatches = maxCalls
+	// maxWatches limits all other watches. Further calls are refused.
 	maxWatches = 100_000
 	maxCredit  = 256
 	// watchUnused is how long the proxy keeps a watch after the last ReceiveMessage call has begun to use it. A call
@@ -35,8 +40,8 @@ type watchKey struct {
 	group, topic string
 	// broker is the only broker group that the calls read, or "" if they read all.
 	broker string
-	// member is the client id, and host is its IP address. Clients do not share their long polls, because brokers divide
-	// the messages among the members that wait, and can pause a member or a host.
+	// member is the client id, and host is its IP address. Brokers divide the messages among the members that wait,
+	// and can pause a member or a host. Both fields are zero in a watch that clients share, see watches.join.
 	member string
 	host   netip.Addr
 	lite   bool // the calls read lite topics
@@ -50,6 +55,9 @@ type watchKey struct {
 	filtered     bool
 	ordered      bool
 }
+
+// size returns the number of watches for which a watch counts. It keeps its filter, which can be long.
+func (k *watchKey) size() int { return 1 + len(k.exp)>>10 }
 
 // watch tracks which broker groups may have messages for one subscription (consumer group, topic and filter). All
 // ReceiveMessage calls of a client that wait for that subscription share the watch.
@@ -65,6 +73,8 @@ type watch struct {
 	// used is the last time that a ReceiveMessage call began to use this watch. A watch that stays unused for a minute
 	// is removed. watches.mu guards this field.
 	used time.Time
+	// optional is true if the watch has a place in watches.own.
+	optional bool
 
 	mu      sync.Mutex
 	route   *topicRoute
@@ -132,6 +142,8 @@ type visit struct {
 type watches struct {
 	mu    sync.Mutex
 	byKey map[watchKey]*watch
+	own   places // see maxOwnWatches
+	size  int    // see maxWatches
 }
 
 func (r *receiving) watchKey() watchKey {
@@ -145,20 +157,36 @@ func (r *receiving) watchKey() watchKey {
 // join lets the ReceiveMessage call r share its long polls at the brokers with other calls that have the same
 // watchKey. It returns the *watch that holds these shared long polls, and creates one if
 // none exists yet.
+//
+// If too many clients have watches of their own, further ones share a watch that names no member. Brokers then keep
+// no messages for them, but still limit each pop to its share.
 func (all *watches) join(r *receiving, notify notifier) (*watch, error) {
 	key := r.watchKey()
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	w := all.byKey[key]
+	w, optional := all.byKey[key], false
+	if w == nil && !r.alone && !r.lite {
+		limit := maxOwnWatches
+		if r.prefetch {
+			limit = maxPrefetchWatches
+		}
+		if optional = all.own.take(key.group, key.size(), limit); !optional {
+			key.member, key.host = "", netip.Addr{}
+			w = all.byKey[key]
+		}
+	}
 	if w == nil {
-		if len(all.byKey) >= maxWatches {
-			return nil, refuse(pb.Code_TOO_MANY_REQUESTS,
-				"this server waits for %d subscriptions: use another server, or fewer groups and filters", maxWatches)
+		if !optional {
+			if all.size >= maxWatches {
+				return nil, refuse(pb.Code_TOO_MANY_REQUESTS,
+					"this server waits for %d subscriptions: use another server, or fewer groups and filters", maxWatches)
+			}
+			all.size += key.size()
 		}
 		if all.byKey == nil {
 			all.byKey = map[watchKey]*watch{}
 		}
-		w = &watch{watchKey: key, notify: notify, changed: make(chan struct{}, 1)}
+		w = &watch{watchKey: key, notify: notify, changed: make(chan struct{}, 1), optional: optional}
 		all.byKey[key] = w
 	}
 	w.used = time.Now()
@@ -168,7 +196,17 @@ func (all *watches) join(r *receiving, notify notifier) (*watch, error) {
 func (all *watches) forgetUnused(now time.Time) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	maps.DeleteFunc(all.byKey, func(_ watchKey, w *watch) bool { return now.Sub(w.used) > watchUnused })
+	for key, w := range all.byKey {
+		if now.Sub(w.used) <= watchUnused {
+			continue
+		}
+		delete(all.byKey, key)
+		if w.optional {
+			all.own.release(key.group, key.size())
+		} else {
+			all.size -= key.size()
+		}
+	}
 }
 
 func (w *watch) signal() {
