@@ -11,12 +11,14 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -28,6 +30,7 @@ const (
 	singlesFirst      = 100
 	keyedSinglesFirst = 8
 	batchLines        = 256
+	parallelQueues    = 16 // queues to which batches are sent at the same time
 	// batchedBytes limits a line in a batch, and also what the flags add to it. Larger bodies are sent compressed.
 	batchedBytes = 4 << 10
 	// lineOverhead is about what a message in a batch has besides its body and its key.
@@ -205,39 +208,72 @@ func (s *lineSender) sendWithinQuota(ctx context.Context, batch []*client.Messag
 	results := make([]client.SendResult, len(batch))
 	errs := make([]error, len(batch))
 	s.patientUntil = time.Now().Add(quotaPatience)
-	for {
-		var indexes []int
-		var unsent []*client.Message
-		for i, m := range batch {
-			if !results[i].Stored() {
-				indexes = append(indexes, i)
-				unsent = append(unsent, m)
+	for parts := s.splitByQueue(ctx, batch); ; {
+		deadline := time.Now().Add(s.flags.timeout)
+		parallel.Each(parallelQueues, parts, func(_ int, part []int) {
+			if time.Now().Before(deadline) { // Otherwise the lines are sent alone.
+				s.sendPart(ctx, batch, part, results, errs)
+			}
+		})
+		var refused [][]int
+		for _, part := range parts {
+			lines := len(part)
+			if part = slices.DeleteFunc(part, func(i int) bool { return results[i].Stored() }); len(part) < lines {
+				s.patientUntil = time.Now().Add(quotaPatience)
+			}
+			if len(part) > 0 && exceedsQuota(errs[part[0]]) {
+				refused = append(refused, part)
 			}
 		}
-		got, err := s.producer.SendBatch(ctx, unsent)
-		now := time.Now()
-		for n, i := range indexes {
-			errs[i] = err
-			if n < len(got) && got[n].Stored() {
-				results[i] = got[n]
-				s.patientUntil = now.Add(quotaPatience)
-				if !errors.Is(err, client.ErrNotDurable) {
-					errs[i] = nil
-				}
-			}
-		}
-		if !s.awaitQuota(ctx, err) {
+		if parts = refused; len(parts) == 0 || !s.awaitQuota(ctx, errs[parts[0][0]]) {
 			return results, errs
 		}
 	}
 }
 
+// splitByQueue returns the indexes of the lines for each queue. One call of SendBatch would return one error for all
+// queues, and a timeout at one would hide that another has refused its lines.
+func (s *lineSender) splitByQueue(ctx context.Context, batch []*client.Message) [][]int {
+	var queues []client.Queue
+	if s.flags.shardByKey {
+		queues, _ = s.producer.Queues(ctx, s.template.Topic) // The send reports the error.
+	}
+	parts := make([][]int, max(len(queues), 1))
+	for i, m := range batch {
+		q := message.QueueOfKey(m.ShardingKey, len(parts))
+		parts[q] = append(parts[q], i)
+	}
+	return slices.DeleteFunc(parts, func(part []int) bool { return len(part) == 0 })
+}
+
+// sendPart sends the lines of a batch that have the indexes in part, and sets their results and errors.
+func (s *lineSender) sendPart(ctx context.Context, batch []*client.Message, part []int, results []client.SendResult, errs []error) {
+	lines := make([]*client.Message, len(part))
+	for n, i := range part {
+		lines[n] = batch[i]
+	}
+	got, err := s.producer.SendBatch(ctx, lines)
+	for n, i := range part {
+		errs[i] = err
+		if n < len(got) && got[n].Stored() {
+			results[i] = got[n]
+			if !errors.Is(err, client.ErrNotDurable) {
+				errs[i] = nil
+			}
+		}
+	}
+}
+
+// exceedsQuota reports whether a quota has refused a send.
+func exceedsQuota(err error) bool {
+	refusal, ok := errors.AsType[*client.Error](err)
+	return ok && !refusal.MaybeStored && errors.Is(refusal, protocol.ErrQuota)
+}
+
 // awaitQuota reports whether a failed send should be repeated, and pauses if so. That is the case if a recent batch may
 // have used up the quota.
 func (s *lineSender) awaitQuota(ctx context.Context, err error) bool {
-	refusal, ok := errors.AsType[*client.Error](err)
-	exceeded := ok && !refusal.MaybeStored && errors.Is(refusal, protocol.ErrQuota)
-	return exceeded && time.Now().Before(s.patientUntil) && sleep.For(ctx, quotaPause)
+	return exceedsQuota(err) && time.Now().Before(s.patientUntil) && sleep.For(ctx, quotaPause)
 }
 
 // count records the outcome of the next line.

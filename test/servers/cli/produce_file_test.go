@@ -15,8 +15,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/cli/messagecmd"
 	"github.com/goddard-mq/goddard/internal/testcluster"
+	"github.com/goddard-mq/goddard/internal/testcluster/freezer"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 func fileWithLines(t *testing.T, lines ...string) string {
@@ -77,5 +82,32 @@ func TestProduceWaitsForTheQuotaThatItsBatchesUse(t *testing.T) {
 	out := g.do("produce orders --timeout 1m --count 613 -f " + fileWithLines(t, "a"))
 	if got := strings.Count(out, " offset "); got != 613 {
 		t.Errorf("%d messages were stored", got)
+	}
+}
+
+func TestProduceResendsRefusedLinesAfterATimeoutAtAnotherQueue(t *testing.T) {
+	virtual.Test(t, testProduceResendsRefusedLinesAfterATimeoutAtAnotherQueue)
+}
+
+func testProduceResendsRefusedLinesAfterATimeoutAtAnotherQueue(t *testing.T) {
+	c := testcluster.Start(t, testcluster.Config{Broker: func(c *broker.Config) { c.Store.MaxMessageBytes = 2048 }})
+	must(t, c, "", "topic", "create", "orders", "-q", "4")
+	frozen := freezer.Start(t)
+	frozen.Freeze(func(code int32) bool { return code == protocol.SendBatchMessage || code == protocol.SendMessageV2 })
+	frozen.Register(t, c.NameServerText(), "DefaultCluster", "broker-z", "orders")
+	queues := 4 + int(protocol.NewTopicConfig("orders").WriteQueueNums)
+	linesFor := func(queue, n int) []string {
+		for i := 0; ; i++ {
+			if key := fmt.Sprint(i); message.QueueOfKey(key, queues) == queue {
+				return slices.Repeat([]string{key + ":" + strings.Repeat("x", 1000)}, n)
+			}
+		}
+	}
+	lines := slices.Concat(linesFor(0, 21), linesFor(queues-1, 2))
+	lines[15] += strings.Repeat("x", 2000) // Queue 0 refuses the batch with this line.
+	path := fileWithLines(t, lines...)
+	got := run(t, c, "", "produce", "orders", "--shard-by-key", "--key-separator", ":", "-f", path)
+	if strings.Count(got.out, " offset ") != 20 || !strings.Contains(got.err, "1 of 23 messages were not sent, and 2 more") {
+		t.Errorf("the output is:\n%s%s", got.out, got.err)
 	}
 }
