@@ -53,6 +53,13 @@ type Outcome struct {
 	Shared    bool `json:"shared"`              // the change applies to all servers of the cluster
 }
 
+// ListRequest is the optional body of LIST_USERS.
+type ListRequest struct {
+	Use
+	// Check asks for the result of Directory.Check instead of the users. In CHANGE_USER, version 1.5 would make the change.
+	Check *Command `json:"check,omitempty"`
+}
+
 // Listing is the response to LIST_USERS.
 type Listing struct {
 	Users   []User `json:"users"`
@@ -89,6 +96,14 @@ func (d *Directory) Do(ctx context.Context, by Change, c *Command) (out Outcome,
 	})
 	out.Shared = d.Shared()
 	return out, err
+}
+
+// Check returns the error of Do, and changes nothing. It accepts the loss of the last administrator, because an earlier
+// command may create another.
+func (d *Directory) Check(ctx context.Context, by Change, c *Command) error {
+	by.onlyCheck = true
+	_, err := d.Do(ctx, by, c)
+	return err
 }
 
 func (c *Command) apply(u *User, exists bool, now time.Time) error {

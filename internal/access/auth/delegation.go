@@ -75,8 +75,8 @@ func (d *Directory) checkSubject(c Change, before *User, exists bool) error {
 		}
 	}
 	if outside || (!exists && c.Name == FirstUser) {
-		return protocol.Errorf(protocol.NoPermission, "the name %s belongs to a user who is not confined to the namespace %s: choose another name",
-			c.Name, c.within)
+		return protocol.Errorf(protocol.NoPermission, "the name %s belongs to a user who is not confined to the namespace %s: "+
+			"only an administrator of the cluster can change that user, and a new one needs another name", c.Name, c.within)
 	}
 	return nil
 }

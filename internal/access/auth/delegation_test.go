@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
@@ -73,7 +75,11 @@ func TestAdminOfANamespaceChangesOnlyItsUsers(t *testing.T) {
 		before := fmt.Sprint(d.List())
 		delegate, err := d.Guard().Delegate(Caller{User: tt.by})
 		if err == nil {
-			_, err = d.Do(t.Context(), Change{Delegate: delegate}, &tt.command)
+			checked := d.Check(t.Context(), Change{Delegate: delegate}, &tt.command)
+			same := fmt.Sprint(d.List()) == before
+			if _, err = d.Do(t.Context(), Change{Delegate: delegate}, &tt.command); fmt.Sprint(checked) != fmt.Sprint(err) || !same {
+				t.Errorf("%s: the check gave %v instead of %v, and has changed nothing: %t", tt.situation, checked, err, same)
+			}
 		}
 		changed := fmt.Sprint(d.List()) != before
 		if changed != (tt.refusal == "") || (err == nil) != changed || !strings.Contains(fmt.Sprint(err), tt.refusal) {
@@ -98,6 +104,37 @@ func TestAdminOfANamespaceSeesNoKeyOfAStrongerUser(t *testing.T) {
 			t.Errorf("%s sees %q, want %q", admin, got, want)
 		}
 	}
+}
+
+func TestEndedKeyNeverReturns(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		d := withTeams(t)
+		set := func(op Op, secret string, grace time.Duration, allowed bool) {
+			t.Helper()
+			_, err := d.Do(t.Context(), Change{}, &Command{Op: op, Name: "loose", Secret: secret, Grace: grace})
+			if (err == nil) != allowed || (err != nil && !strings.Contains(err.Error(), "has ended this secret key")) {
+				t.Errorf("%s to %q: %v", op, secret, err)
+			}
+		}
+		set(OpRotate, "second", 0, true)
+		for _, op := range []Op{OpRotate, OpReplace, OpImport} {
+			set(op, "the key of loose", time.Hour, false)
+		}
+		set(OpRotate, "third", time.Hour, true)
+		set(OpRotate, "second", time.Hour, true) // It is still valid.
+		time.Sleep(2 * time.Hour)
+		set(OpRotate, "third", 0, false)
+		set(OpRetire, "", 0, true)
+		set(OpRotate, "third", 0, false)
+		for i := range 2 * maxEnded {
+			set(OpRotate, fmt.Sprint(i), 0, true)
+		}
+		set(OpRotate, fmt.Sprint(maxEnded), 0, false)
+		if u, _ := d.Find("loose"); len(u.Ended) != maxEnded || u.WithoutSecrets().Ended != nil {
+			t.Errorf("%d ended keys are stored, and %q shown", len(u.Ended), u.WithoutSecrets().Ended)
+		}
+	})
 }
 
 func TestConfinementWithoutARoleGivesNoRight(t *testing.T) {

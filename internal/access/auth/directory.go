@@ -37,6 +37,7 @@ type Change struct {
 
 	keepConfined bool   // see Command.KeepConfined
 	within       string // see Command.Within
+	onlyCheck    bool   // see Directory.Check
 }
 
 // DirectoryConfig is the configuration of a Directory.
@@ -260,10 +261,13 @@ func (d *Directory) attempt(ctx context.Context, c Change, change func(u *User, 
 	}
 	op := metadata.Delete(Users, name)
 	if after.Name != "" {
-		if err := after.check(); err != nil {
+		if err := cmp.Or(after.check(), after.keepKeysEnded(&before, d.Now())); err != nil {
 			return false, invalidError{err}
 		}
 		op = metadata.Put(Users, name, after)
+	}
+	if c.onlyCheck {
+		return false, nil
 	}
 	if before.administers() && !after.administers() && !d.hasAdministrator(name) {
 		return false, Invalid("%s is the last administrator with a key: give another user the role admin first", name)

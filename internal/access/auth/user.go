@@ -80,6 +80,8 @@ type User struct {
 	Entries  []Entry `json:"entries,omitempty"`
 	// CreatedAt lists the brokers that have answered AUTH_CREATE_USER for this user. mqadmin sends the request to each.
 	CreatedAt []string `json:"createdAt,omitempty"`
+	// Ended has the keyID of the latest keys that have left Keys. Version 1.5 ignores it, and drops it when it changes the user.
+	Ended []string `json:"endedSecrets,omitempty"`
 
 	// File is the path of the plain_acl.yml that defines the user; "" for a user in the metadata.
 	File string `json:"file,omitempty"`
@@ -95,6 +97,7 @@ const (
 	maxName    = 128 // bytes
 	maxSecret  = 256 // bytes
 	maxKeys    = 4
+	maxEnded   = 32
 	MaxEntries = 500
 )
 
@@ -145,7 +148,7 @@ func (u *User) Secret() string {
 
 // WithoutSecrets returns a copy whose keys have only their times.
 func (u User) WithoutSecrets() User {
-	u.Keys, u.CreatedAt = slices.Clone(u.Keys), nil
+	u.Keys, u.CreatedAt, u.Ended = slices.Clone(u.Keys), nil, nil
 	for i := range u.Keys {
 		u.Keys[i].Secret = ""
 	}
@@ -166,6 +169,24 @@ func (u *User) SetSecret(secret string, now time.Time, grace time.Duration) {
 		}
 	}
 	u.Keys = keys
+}
+
+// keepKeysEnded adds the keys that a change has removed to u.Ended. It returns an error if the change brings an ended key back,
+// because that key may have leaked.
+func (u *User) keepKeysEnded(before *User, now time.Time) error {
+	revives := slices.Contains(before.Ended, keyID(u.Secret()))
+	for _, old := range before.Keys {
+		revives = revives || (old.Secret == u.Secret() && !old.Expires.IsZero() && !old.Expires.After(now))
+		if !slices.ContainsFunc(u.Keys, func(k Key) bool { return k.Secret == old.Secret }) {
+			u.Ended = append(u.Ended, keyID(old.Secret))
+		}
+	}
+	u.Ended = u.Ended[max(0, len(u.Ended)-maxEnded):]
+	if revives && u.Secret() != before.Secret() {
+		return Invalid("a rotation has ended this secret key of user %s, so it cannot be used again: use the key that the "+
+			"rotation has printed, or a new one from 'goddard key create'", u.Name)
+	}
+	return nil
 }
 
 // Grant adds the actions of an entry to the entry that differs only in its actions, or else adds the entry. The opposite entry loses them.

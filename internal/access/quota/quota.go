@@ -79,6 +79,8 @@ type Listing struct {
 	Shared bool    `json:"shared"` // all servers of the cluster have the same quotas
 	Users  bool    `json:"users"`  // access control is on, so that requests have users
 	Groups bool    `json:"groups"` // is always true. The tools of 1.5.0 change no quota of a group otherwise.
+	// ReadOnly is true if the caller may change neither quotas nor the limits of namespaces. Both need the same right.
+	ReadOnly bool `json:"readOnly,omitempty"`
 }
 
 const (

@@ -32,6 +32,12 @@ func ChangeUser(ctx context.Context, a *admin.Conn, t admin.Target, c auth.Comma
 	return auth.Outcome(out), err
 }
 
+// CheckUserChange returns the error with which a broker would refuse a change. A broker of version 1.5 accepts all changes.
+func CheckUserChange(ctx context.Context, a *admin.Conn, t admin.Target, c auth.Command) error {
+	_, err := userrequest.AskAny[struct{}](confidential.Require(ctx), a, t, protocol.ListUsers, auth.ListRequest{Check: &c})
+	return err
+}
+
 // Refusals returns the latest refusals of all servers with a broker of the target, the newest first.
 func Refusals(ctx context.Context, a *admin.Conn, t admin.Target) ([]auth.RefusalCount, error) {
 	brokers, err := allBrokers(ctx, a, t)

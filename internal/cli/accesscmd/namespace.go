@@ -100,6 +100,10 @@ func newNamespaceLimit() *cobra.Command {
 				f.WarnIfNoTopics(cmd, args[0])
 			}
 			warnOfUsage(cmd, list, partial)
+			if err == nil && change.Namespace == protocol.DefaultLimits && change.StoredBytes != nil {
+				all, _, _ := accessadmin.MeasuredNamespaces(cmd.Context(), a, f.Target, protocol.UsageHeader{})
+				warnOfUsage(cmd, all, false)
+			}
 			return errors.Join(f.Explain(err), printNamespaces(cmd, f.Output.Value, list))
 		},
 	}

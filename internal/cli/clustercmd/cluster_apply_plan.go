@@ -83,10 +83,13 @@ type unforcedError struct{ error }
 
 func (e unforcedError) Unwrap() error { return e.error }
 
-// check returns an error if brokers would refuse the settings, topics and groups, or if a change lacks consent.
+// check returns an error if brokers would refuse a change, or if it lacks consent.
 func (p *applyPlan) check() (err error) {
 	if len(p.file.Changes) == 0 {
 		return nil
+	}
+	if err := provision.CheckAccess(p.cmd.Context(), p.a, p.Target, p.limits, p.pruning, p.users); err != nil {
+		return err
 	}
 	define := &change.Define{Old: p.old, New: &p.file.Definitions, Raised: objectionsIn(p.file)}
 	if p.define, err = p.confirm.Plan(p.cmd, p.a, p.Target, define); err != nil {

@@ -4,6 +4,8 @@
 package clustercmd
 
 import (
+	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -17,6 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/cli/definitions"
 	"github.com/goddard-mq/goddard/internal/cli/provision"
 	"github.com/goddard-mq/goddard/internal/cli/render"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 func newClusterExport() *cobra.Command {
@@ -46,7 +49,17 @@ func newClusterExport() *cobra.Command {
 				return f.Explain(err)
 			}
 			access, incomplete := provision.ReadAccess(cmd.Context(), a, f.Target, team)
+			if admin.IsCode(incomplete, protocol.NoPermission) {
+				return f.Explain(incomplete)
+			}
+			if len(d.Absent) > 0 {
+				incomplete = &admin.AbsentError{Groups: d.Absent}
+			}
 			text, skipped, err := definitions.Write(d, access, team)
+			empty, _, _ := definitions.Write(new(clusteradmin.Defined), definitions.Access{}, team)
+			if team != "" && len(skipped) == 0 && bytes.Equal(text, empty) {
+				return cmp.Or(incomplete, fmt.Errorf("there is no namespace %s: see 'goddard namespace list'", team))
+			}
 			if err == nil && f.Output.Value == "json" {
 				text, err = definitions.ToJSON(text)
 			}
@@ -65,9 +78,6 @@ func newClusterExport() *cobra.Command {
 					values = append(values, d.Others[key][broker]+" at "+broker)
 				}
 				_, _ = render.Fprintf(cmd.ErrOrStderr(), "goddard: not exported, because it is set for single brokers: %s is %s\n", key, strings.Join(values, ", "))
-			}
-			if len(d.Absent) > 0 {
-				incomplete = &admin.AbsentError{Groups: d.Absent}
 			}
 			if _, err = cmd.OutOrStdout().Write(text); err == nil && incomplete != nil {
 				return fmt.Errorf("the export is incomplete: %w", incomplete)

@@ -6,6 +6,7 @@ package definitions
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"go.yaml.in/yaml/v3"
 
@@ -99,11 +100,16 @@ type LimitChange struct {
 // ownLimits returns the limits that a namespace does not take from the defaults.
 func ownLimits(n *protocol.NamespaceUsage) *limits { return cmp.Or(n.Own, &n.Limits) }
 
-// PlanLimits compares the namespaces of the file with those that exist.
-func (f *File) PlanLimits(existing []protocol.NamespaceUsage) (changes []LimitChange, unchanged int) {
+// PlanLimits compares the namespaces of the file with those that exist. partial is true if their stored bytes may be too low.
+func (f *File) PlanLimits(existing []protocol.NamespaceUsage, partial bool) (changes []LimitChange, unchanged int) {
 	byName := map[string]protocol.NamespaceUsage{}
+	stored := map[string]int64{} // For the defaults, it has the largest namespace to which they apply.
 	for _, n := range existing {
 		byName[n.Name] = n
+		stored[n.Name] = max(stored[n.Name], n.Used.StoredBytes)
+		if ownLimits(&n).StoredBytes == 0 {
+			stored[protocol.DefaultLimits] = max(stored[protocol.DefaultLimits], n.Used.StoredBytes)
+		}
 	}
 	for i := range f.limits {
 		e := &f.limits[i]
@@ -114,8 +120,12 @@ func (f *File) PlanLimits(existing []protocol.NamespaceUsage) (changes []LimitCh
 			continue
 		}
 		c.New = *ownLimits(&old) == limits{}
-		if most := e.values.StoredBytes; most > 0 && most < old.Used.StoredBytes && most != old.Limits.StoredBytes {
-			c.Objection = "stores more than its new limit, so its sends would be refused"
+		switch most, before := e.values.StoredBytes, old.Limits.StoredBytes; {
+		case most == 0 || (before > 0 && most >= before):
+		case most <= stored[e.name]:
+			c.Objection = strings.TrimSuffix("stores more than its new limit, so its sends would be refused, and "+c.Objection, ", and ")
+		case partial && before > 0:
+			c.Objection = strings.TrimSuffix("is not fully measured, so its lower limit may stop its sends, and "+c.Objection, ", and ")
 		}
 		changes = append(changes, LimitChange{c, e.values})
 	}

@@ -134,7 +134,7 @@ func TestExportedAccessChangesNothing(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", text, err)
 		}
-		_, sameLimits := f.PlanLimits(access.Namespaces)
+		_, sameLimits := f.PlanLimits(access.Namespaces, false)
 		_, sameQuotas := f.PlanQuotas(access.Quotas)
 		users, err := f.PlanUsers(access.Users)
 		if got := fmt.Sprint(sameLimits, sameQuotas, users.Unchanged); got != want || f.Namespace != team || err != nil {

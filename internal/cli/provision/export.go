@@ -15,7 +15,8 @@ import (
 )
 
 // ReadAccess returns the namespaces, quotas and users of a cluster. team is the namespace that the caller wants, or "".
-// The result has what could be read, also with an error. What the caller has no right to causes only a notice.
+// The result has what could be read, also with an error. What the caller has no right to causes only a notice,
+// except for the team itself.
 func ReadAccess(ctx context.Context, a *admin.Conn, t admin.Target, team string) (access definitions.Access, err error) {
 	note := func(what string, failure error) {
 		switch {
@@ -27,6 +28,9 @@ func ReadAccess(ctx context.Context, a *admin.Conn, t admin.Target, team string)
 		}
 	}
 	namespaces, failure := accessadmin.Namespaces(ctx, a, t, team)
+	if team != "" && admin.IsCode(failure, protocol.NoPermission) {
+		return access, failure
+	}
 	note("limits of namespaces", failure)
 	quotas, failure := accessadmin.Quotas(ctx, a, t)
 	note("quotas", failure)

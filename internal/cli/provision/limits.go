@@ -5,7 +5,6 @@ package provision
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -30,7 +29,11 @@ func PlanLimits(ctx context.Context, a *admin.Conn, t admin.Target, file *defini
 		if err != nil {
 			return nil, fmt.Errorf("compare the namespaces of the file with the cluster: %w", err)
 		}
-		p.Namespaces, p.Unchanged = file.PlanLimits(existing)
+		usage, err := accessadmin.Usage(ctx, a, t, protocol.UsageHeader{Namespace: file.Namespace})
+		for i, n := range existing {
+			existing[i].Used.StoredBytes = usage.Namespaces[n.Name].StoredBytes
+		}
+		p.Namespaces, p.Unchanged = file.PlanLimits(existing, err != nil || usage.Partial)
 	}
 	if file.HasQuotas() {
 		existing, err := accessadmin.Quotas(ctx, a, t)
@@ -72,23 +75,15 @@ func (p *LimitPlan) Apply(ctx context.Context, a *admin.Conn, t admin.Target) er
 			Namespace: c.Name, RetentionHours: &l.RetentionHours, Topics: &l.Topics, Queues: &l.Queues, StoredBytes: &l.StoredBytes,
 		}
 		if _, err := accessadmin.LimitNamespace(ctx, a, t, request); err != nil {
-			return fmt.Errorf("change the limits of namespace %s of line %d (%s): %w", c.Name, c.Line, c.Text, ofTeam(err))
+			return fmt.Errorf("change the limits of namespace %s of line %d (%s): %w", c.Name, c.Line, c.Text, err)
 		}
 	}
 	for _, c := range p.Quotas {
 		if _, err := accessadmin.ChangeQuota(ctx, a, t, *c.Request); err != nil {
-			return fmt.Errorf("change the quota of %s of line %d (%s): %w", c.Name, c.Line, c.Text, ofTeam(err))
+			return fmt.Errorf("change the quota of %s of line %d (%s): %w", c.Name, c.Line, c.Text, err)
 		}
 	}
 	return nil
-}
-
-// ofTeam replaces the error with which a server has refused a confined user a change of limits.
-func ofTeam(err error) error {
-	if errors.Is(err, protocol.ErrConfined) {
-		return errors.New("the server refuses that to a user who is confined to a namespace: ask an administrator of the cluster")
-	}
-	return err
 }
 
 // keepNew restricts the plan to the namespaces and subjects that have no limits yet. It returns the other changes.

@@ -120,7 +120,7 @@ func (p *Pruning) Accept(ctx context.Context) error {
 func (p *Pruning) RemoveQuotas(ctx context.Context, a *admin.Conn, t admin.Target) error {
 	for _, subject := range p.quotas {
 		if _, err := accessadmin.ChangeQuota(ctx, a, t, quota.Change{Subject: subject, Delete: true}); err != nil {
-			return fmt.Errorf("remove the quota of %s: %w", subject, ofTeam(err))
+			return fmt.Errorf("remove the quota of %s: %w", subject, err)
 		}
 	}
 	return nil

@@ -13,6 +13,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/definitions"
+	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -74,7 +75,7 @@ func TestTeamAppliesItsOwnFile(t *testing.T) {
 
 	third := []string{"topics: 2", "topics: 3", "\ngroups:", "\n  - {name: more, queues: 1}\ngroups:"}
 	m.expect(m.lead, m.apply(t, third[2:]...)+" --force", false, "exceeds a limit of its namespace")
-	m.expect(m.lead, m.apply(t, third...)+" --force", false, "no topic, group or user was changed: change the limits of namespace media")
+	m.expect(m.lead, m.apply(t, third...)+" --force", false, "line 1: cannot change the limits of namespace media")
 	m.expect(m.lead, m.apply(t, "5000", "5001")+" --force", false, "(messages 5000 -> 5001): the server refuses that")
 	m.expect(m.lead, m.apply(t, "guest", "seller")+" --force", false, "not confined to the namespace media")
 	m.expect(m.admin, m.apply(t, "guest", "seller")+" --force", false, "not confined to the namespace media")
@@ -95,6 +96,56 @@ func TestTeamAppliesItsOwnFile(t *testing.T) {
 		}
 	}
 	m.expect(m.lead, "user rotate guest", true, "")
+}
+
+func TestRefusalsComeBeforeAnyChangeOfATeam(t *testing.T) {
+	t.Parallel()
+	m := startTeam(t)
+	m.do("user confine seller shop")
+	m.do("user rotate cutter --grace 0")
+	for want, edit := range map[string][]string{
+		"line 10: a rotation has ended this secret key of user cutter": nil,
+		"line 11: the name seller belongs to":                          {"guest", "seller"},
+		"cannot end its own role":                                      {"role: admin", "role: viewer"},
+		"cannot change the limits of namespace media (topics 2 -> 3)":  {"topics: 2", "topics: 3"},
+		"cannot change the quota of namespace media":                   {"5000", "5001"},
+		"cannot remove the quota of namespace media":                   {"  - {namespace: media, messages: 5000}\n", ""},
+	} {
+		for _, flags := range []string{" --prune --force --dry-run", " --prune --force"} {
+			m.expect(m.lead, m.apply(t, append(edit, "idle", "fresh")...)+flags, false, want)
+		}
+	}
+	m.expect(m.admin, m.apply(t)+" --force", false, "has ended this secret key")
+	m.expect(m.cutter, "produce media%clips m", false, "")
+	if groups := m.do("group list"); strings.Contains(groups, "fresh") || !strings.Contains(groups, "idle") {
+		t.Errorf("a refused file has changed the groups:\n%s", groups)
+	}
+	m.expect(m.lead, "user rotate seller", false, "only an administrator of the cluster can change that user")
+}
+
+func TestExportOfATeamThatIsOutOfReach(t *testing.T) {
+	t.Parallel()
+	m := startTeam(t)
+	m.do("topic create shop%orders -q 1")
+	for name, by := range map[string]signing.Credentials{"shop": m.lead, "meida": m.admin} {
+		code, out, errOut := runProgram(t, environOf(by), "cluster", "export", "--namespace", name, "-n", m.says["name server"])
+		if code != 1 || out != "" || strings.Contains(errOut, "there is no namespace") != (name == "meida") {
+			t.Errorf("%s: exit code %d: %s%s", name, code, out, errOut)
+		}
+	}
+}
+
+func TestLimitBelowWhatATeamStores(t *testing.T) {
+	t.Parallel()
+	m := startTeam(t)
+	m.do("produce media%clips " + strings.Repeat("x", 1000))
+	testrun.Eventually(t, "the message counts", func() bool { return strings.Contains(m.do("namespace list"), "KiB") })
+	m.expect(m.admin, m.apply(t, "1GiB", "100"), false, "so its sends would be refused: this needs --force")
+	m.do("namespace limit media --stored-bytes 0")
+	defaults := fileWith(t, m.dir, "all.yaml", "namespaces: [{name: '*', storedBytes: 100}]")
+	m.expect(m.admin, "cluster apply "+defaults, false, "so its sends would be refused: this needs --force")
+	m.expect(m.admin, "namespace limit * --stored-bytes 100", true, "namespace media has reached its limit")
+	m.expect(m.admin, m.apply(t, "1GiB", "200"), true, "storedBytes 200") // A higher limit stops nothing.
 }
 
 func TestPruneRemovesOnlyWithConsent(t *testing.T) {

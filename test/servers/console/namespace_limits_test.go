@@ -56,6 +56,11 @@ func TestConfinedUserSeesOnlyItsOwnUsage(t *testing.T) {
 		status, text := r.callAs("eve", confinedPassword, "POST", "/topics/orders/messages", map[string]any{"body": "m"}, nil)
 		return status == http.StatusInsufficientStorage && strings.Contains(text, "has reached its limit of stored bytes")
 	})
+	var done struct{ Message string }
+	r.must("PUT", "/namespace-limits", map[string]any{"name": "test", "storedBytes": 900}, &done)
+	if !strings.Contains(done.Message, "Sends to namespace test are refused") {
+		t.Errorf("a limit below the stored bytes: %s", done.Message)
+	}
 	eve.expect("POST /api/v1/topics/orders/messages/batch", `{"messages":[{"body":"m"}]}`, 507, "has reached its limit of stored bytes")
 	eve.expect("GET /api/v1/namespaces/prod", "", 403, "confined")
 	eve.expect("GET /api/v1/status", "", 200, `"namespace":"test"`)

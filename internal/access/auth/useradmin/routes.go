@@ -125,12 +125,16 @@ func (h *handler) list(x *remoting.Exchange) (*remoting.Command, error) {
 	if err != nil {
 		return nil, err
 	}
+	var body auth.ListRequest
+	valid := len(x.Request.Body) > 0 && decode(x, &body) == nil // A report that is too large must not stop the copy.
+	if valid && body.Check != nil {
+		return &remoting.Command{}, refusal(h.users.Check(x.Context(), auth.Change{Delegate: delegate}, body.Check), protocol.InvalidParameter)
+	}
 	users := h.users.Visible()
-	var use auth.Use
 	if delegate != nil {
 		users = delegate.Team(users)
-	} else if len(x.Request.Body) > 0 && decode(x, &use) == nil { // A report that is too large must not stop the copy.
-		h.gate.Guard.AddUse(use)
+	} else if valid {
+		h.gate.Guard.AddUse(body.Use)
 	}
 	if x.Request.Fields.Text("secrets") != "true" {
 		for i := range users {

@@ -28,7 +28,9 @@ func Routes(l *quota.Limiter, users *auth.Directory, gate router.Gate) []router.
 	}
 	list := func(x *remoting.Exchange) (*remoting.Command, error) {
 		listing := l.List()
-		if name := gate.Guard.ConfinementOf(auth.Caller(gate.Caller(x))); name != "" {
+		caller := auth.Caller(gate.Caller(x))
+		listing.ReadOnly = !gate.Guard.May(caller, auth.Update, auth.Cluster, "")
+		if name := gate.Guard.ConfinementOf(caller); name != "" {
 			members := auth.NamesIn(name, users.List())
 			listing.Quotas = slices.DeleteFunc(listing.Quotas, func(q quota.Quota) bool { return !q.In(name, members) })
 		}

@@ -7,6 +7,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
+	"strings"
 
 	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
 	"github.com/goddard-mq/goddard/internal/console/api"
@@ -95,5 +97,15 @@ func LimitNamespace(ctx context.Context, c *api.Call, in *namespaceLimitsInput) 
 		Queues:         in.Queues,
 		StoredBytes:    in.StoredBytes,
 	})
-	return &api.Done{Message: c.Say("The limits of %s were set.", in.Name), Location: "/namespaces"}, err
+	done := &api.Done{Message: c.Say("The limits of %s were set.", in.Name), Location: "/namespaces"}
+	if err == nil && in.StoredBytes != nil {
+		only := strings.TrimPrefix(in.Name, protocol.DefaultLimits)
+		all, _, _ := accessadmin.MeasuredNamespaces(ctx, c.Admin, c.Target, protocol.UsageHeader{Namespace: only}) // The limits are set even so.
+		if i := slices.IndexFunc(all, accessadmin.MeasuredNamespace.Full); i >= 0 {
+			done.Message += " " + c.Say(
+				"Sends to namespace %s are refused, because it has reached its limit of %s. Purge or delete a topic, or raise the limit.",
+				all[i].Name, textvalue.FormatBytes(all[i].Limits.StoredBytes))
+		}
+	}
+	return done, err
 }
