@@ -52,6 +52,7 @@ func TestNamespaceLimitsBindAConfinedUser(t *testing.T) {
 func TestNamespaceLimitsReachSlaves(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{Slaves: 1, Broker: func(c *broker.Config) { c.Topics.Namespaces = true }})
+	must(t, c, "", "topic", "create", "test%orders", "-q", "1")
 	must(t, c, "", "namespace", "limit", "test", "--topics", "77", "--stored-bytes", "4711")
 	conn := dialAs(t, c.Slaves[0].Addr, signing.Credentials{})
 	resp := conn.call(&remoting.Command{Code: protocol.ListNamespaces})

@@ -27,8 +27,7 @@ func TestSignOnIntoALimitedNamespace(t *testing.T) {
 	browser, _ := r.signOn(p, "/", claims)
 	browser.expect("POST /api/v1/topics", `{"name":"orders","queues":1}`, 200, "test%orders")
 	browser.expect("GET /namespaces", "", 200, "/ 7d")
-	r.must("PUT", "/quotas", map[string]any{"kind": "namespace", "name": "test", "messages": 471}, nil)
-	browser.expect("GET /namespaces/test", "", 200, "Messages/s: 471")
+	browser.expect("GET /namespaces/test", "", 200, "Stored bytes are uncompressed")
 	for _, v := range []visitor{browser, {r, "Authorization", "Bearer " + p.Token(claims)}} {
 		v.expect("POST /api/v1/topics/orders/messages", `{"body":"m"}`, 200, "")
 		v.expect("POST /api/v1/topics", `{"name":"more","queues":1}`, 400, "the limit is 1")

@@ -44,7 +44,7 @@ func TestNoOperationLeavesTheNamespaceOfItsUser(t *testing.T) {
 	var timers messageops.TimerList
 	r.must("GET", "/timers", nil, &timers)
 	r.must("POST", "/topics", map[string]any{"name": "prod%wages", "queues": 1}, nil)
-	r.must("PUT", "/quotas", map[string]any{"kind": "namespace", "name": "prod", "messages": 4711}, nil)
+	r.must("PUT", "/namespace-limits", map[string]any{"name": "prod", "topics": 4711}, nil)
 	variants = append(variants,
 		map[string]string{"name": "prod", "kind": "namespace", "confirm": "yes"},
 		map[string]string{"q": "a", "handle": timers.Timers[0].Handle},
@@ -72,7 +72,8 @@ func TestNoOperationLeavesTheNamespaceOfItsUser(t *testing.T) {
 	r.must("GET", "/transactions", nil, &transactions)
 	r.must("GET", "/timers", nil, &timers)
 	r.must("GET", "/topics/salaries", nil, nil)
-	if _, text := r.call("GET", "/namespaces/prod", nil, nil); !strings.Contains(text, "wages") || !strings.Contains(text, `"messages":4711`) {
+	r.must("GET", "/topics/prod%25wages", nil, nil)
+	if _, text := r.call("GET", "/namespaces/prod", nil, nil); !strings.Contains(text, `"topics":4711`) {
 		t.Errorf("the other namespace is now %s", text)
 	}
 	if len(transactions.Transactions) != 1 || len(timers.Timers) != 1 {

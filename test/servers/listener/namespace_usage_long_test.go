@@ -132,6 +132,9 @@ func testSilentBrokerGroupCausesNoRefusal(t *testing.T) {
 	o.run("topic create media%clips -q 1")
 	o.run("produce media%clips --queue broker-b:0 --count 20 " + kilobyte)
 	o.run("quota set --namespace media --messages 5000") // The slave accepts it, too.
+	if page := string(o.fromConsole("/namespaces/media")); !regexp.MustCompile(`Messages/s: 5,?000`).MatchString(page) {
+		t.Errorf("the page lacks the quota: %s", page)
+	}
 	o.run("namespace limit media --stored-bytes 10kB")
 	time.Sleep(7 * time.Second)
 	o.fail("produce media%clips --queue broker-a:0 m", namespaceFull)

@@ -5,6 +5,7 @@ package accessops
 
 import (
 	"context"
+	"errors"
 	"math"
 	"net/http"
 	"time"
@@ -153,7 +154,7 @@ func ShowNamespace(ctx context.Context, c *api.Call, in *namespaceQuery) (*names
 			p.Quota = &q
 		}
 	}
-	if err != nil { // The rest of the page is still of use.
+	if err != nil && !errors.Is(err, accessadmin.ErrNoQuotas) { // The rest of the page is still of use.
 		c.Warnings = append(c.Warnings, err.Error())
 	}
 	return p, nil
