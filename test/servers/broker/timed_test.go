@@ -136,6 +136,19 @@ func (r *running) timers(topic string) (l protocol.TimerList) {
 	return l
 }
 
+func TestTimersOfATopicNameNoOtherTopic(t *testing.T) {
+	t.Parallel()
+	r := startWith(t, testConfig(t), newClock().set)
+	own, other := r.topic(), r.topic()
+	property, _ := inMs(hour)
+	r.send(own, "own", props(property))
+	r.send(other, "other", props(property))
+	r.until("both are pending", func() bool { return r.timers("").Total == 2 })
+	if l := r.timers(own); l.Total != 1 || len(l.Topics) != 1 || len(l.Timers) != 1 {
+		t.Errorf("list: %+v", l)
+	}
+}
+
 func TestCancelTimedMessages(t *testing.T) {
 	t.Parallel()
 	c := newClock()

@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
@@ -92,6 +93,9 @@ func (h *TimerHandler) List(x *remoting.Exchange) (*remoting.Command, error) {
 	}
 	// The list is exact. A count may be too low, and includes the messages of a deleted topic with the same name.
 	counts := brokermetrics.PendingTimers(h.Timers, h.Topics)
+	if req.Topic != "" { // The caller may have no right to other topics.
+		maps.DeleteFunc(counts, func(topic string, _ int64) bool { return topic != req.Topic })
+	}
 	if isComplete := !more && req.From == 0 && req.FromOffset == 0 && req.UniqueID == ""; isComplete && req.Topic != "" {
 		delete(counts, req.Topic)
 	}
