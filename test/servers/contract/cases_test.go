@@ -338,6 +338,8 @@ var cases = []tableCase{{
 }, {
 	table: "namespaces of topics", stateless: "the bindings are learnt facts, and the next requests show who shares an old topic",
 }, {
+	table: "limits of stored bytes", stateless: "the limits are in the metadata, and each master measures its queues again",
+}, {
 	table: "messages of departed members of deliver.to=all", stateless: "they are computed from the offsets at each question",
 }, {
 	table: "members of broadcasting groups", ofGroup: true,
