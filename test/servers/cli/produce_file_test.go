@@ -16,9 +16,11 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/broker"
+	"github.com/goddard-mq/goddard/internal/cli"
 	"github.com/goddard-mq/goddard/internal/cli/messagecmd"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 	"github.com/goddard-mq/goddard/internal/testcluster/freezer"
+	"github.com/goddard-mq/goddard/internal/testcluster/testenv"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -91,10 +93,17 @@ func TestProduceResendsRefusedLinesAfterATimeoutAtAnotherQueue(t *testing.T) {
 
 func testProduceResendsRefusedLinesAfterATimeoutAtAnotherQueue(t *testing.T) {
 	c := testcluster.Start(t, testcluster.Config{Broker: func(c *broker.Config) { c.Store.MaxMessageBytes = 2048 }})
-	must(t, c, "", "topic", "create", "orders", "-q", "4")
+	goddard := func(args ...string) said {
+		var out, errOut strings.Builder
+		code := cli.Run(cli.WithEnv(t.Context(), testenv.Of(t)), against(c, args), strings.NewReader(""), &out, &errOut)
+		return said{code, out.String(), errOut.String()}
+	}
+	if got := goddard("topic", "create", "orders", "-q", "4"); got.code != exitOK {
+		t.Fatal(got.err)
+	}
 	frozen := freezer.Start(t)
 	frozen.Freeze(func(code int32) bool { return code == protocol.SendBatchMessage || code == protocol.SendMessageV2 })
-	frozen.Register(t, c.NameServerText(), "DefaultCluster", "broker-z", "orders")
+	frozen.Register(t, c.NameServerText(), "DefaultCluster", "broker-z", "orders", "other")
 	queues := 4 + int(protocol.NewTopicConfig("orders").WriteQueueNums)
 	linesFor := func(queue, n int) []string {
 		for i := 0; ; i++ {
@@ -106,7 +115,7 @@ func testProduceResendsRefusedLinesAfterATimeoutAtAnotherQueue(t *testing.T) {
 	lines := slices.Concat(linesFor(0, 21), linesFor(queues-1, 2))
 	lines[15] += strings.Repeat("x", 2000) // Queue 0 refuses the batch with this line.
 	path := fileWithLines(t, lines...)
-	got := run(t, c, "", "produce", "orders", "--shard-by-key", "--key-separator", ":", "-f", path)
+	got := goddard("produce", "orders", "--shard-by-key", "--key-separator", ":", "-f", path)
 	if strings.Count(got.out, " offset ") != 20 || !strings.Contains(got.err, "1 of 23 messages were not sent, and 2 more") {
 		t.Errorf("the output is:\n%s%s", got.out, got.err)
 	}

@@ -49,7 +49,7 @@ func testFullMasterIsAskedOnceASecond(t *testing.T) {
 	l, server := testport.Listen(t), remoting.NewServer(&master, remoting.DefaultConfig())
 	go func() { _ = server.Serve(l) }()
 	t.Cleanup(func() { _ = server.Close() })
-	(&freezer.Server{Addr: l.Addr().String()}).Register(t, r.cluster.NameServerText(), "DefaultCluster", "broker-z", "T")
+	(&freezer.Server{Addr: l.Addr().String()}).Register(t, r.cluster.NameServerText(), "DefaultCluster", "broker-z", "T", "U")
 	r.simpleWorker(time.Hour, "T")
 	time.Sleep(30 * time.Second)
 	if n := master.notifications.Load(); n < 20 || n > 32 {
