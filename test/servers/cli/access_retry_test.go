@@ -7,7 +7,6 @@ package cli_test
 
 import (
 	"bytes"
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -18,17 +17,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/multisend"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
-
-// request sends a request whose fields are pairs KEY=VALUE, separated by spaces.
-func (c signedConn) request(code int32, format string, args ...any) *remoting.Command {
-	c.t.Helper()
-	req := &remoting.Command{Code: code}
-	for pair := range strings.FieldsSeq(fmt.Sprintf(format, args...)) {
-		key, value, _ := strings.Cut(pair, "=")
-		req.Fields.Add(key, value)
-	}
-	return c.call(req)
-}
 
 func (c signedConn) pull(topic, group string) *remoting.Command {
 	return c.request(protocol.PullMessage,

@@ -8,6 +8,7 @@ package cli_test
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -110,6 +111,17 @@ func dialWith(t *testing.T, addr string, keys signing.Credentials, requests remo
 		t.Fatal(err)
 	}
 	return signedConn{t, conn, keys}
+}
+
+// request sends a request whose fields are pairs KEY=VALUE, separated by spaces.
+func (c signedConn) request(code int32, format string, args ...any) *remoting.Command {
+	c.t.Helper()
+	req := &remoting.Command{Code: code}
+	for pair := range strings.FieldsSeq(fmt.Sprintf(format, args...)) {
+		key, value, _ := strings.Cut(pair, "=")
+		req.Fields.Add(key, value)
+	}
+	return c.call(req)
 }
 
 func (c signedConn) call(req *remoting.Command) *remoting.Command {

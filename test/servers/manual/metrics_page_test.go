@@ -211,7 +211,7 @@ func TestQueriesUseServedMetrics(t *testing.T) {
 		}
 		names := metricName.FindAllString(string(text), -1)
 		for _, name := range names {
-			if !served(all, name) {
+			if !served(all, name) && !slices.Contains(all["goddard_findings"].labels, name) { // That label looks like a metric.
 				t.Errorf("%s: %s is not served", file, name)
 			}
 		}
