@@ -27,8 +27,8 @@ const (
 // that used the last byte might never recover, because it has to save state files before it removes a log file. A
 // controller on the same disk could not vote either.
 //
-// If cleaning frees nothing within reserveTime, the follower uses the reserve. The state record that lets it remove
-// files may be among those that it has yet to copy.
+// Whenever cleaning has freed nothing within reserveTime, the follower uses half of what is left of the reserve. The state
+// record that lets it remove files may be among those that it has yet to copy, and the removal then needs the other half.
 func WithReserve(log Copy, fsys vfs.FS, dir string) Copy {
 	return &reservingCopy{Copy: log, fs: fsys, dir: dir}
 }
@@ -39,7 +39,9 @@ type reservingCopy struct {
 	dir string
 	// allowed is the number of bytes that may be appended before the next measurement.
 	allowed int64
-	// shortSince is the time since which records do not fit, or zero.
+	// halvings counts how often the reserve was halved since the disk last had room.
+	halvings uint
+	// shortSince is the time since which records do not fit with the present reserve, or zero.
 	shortSince time.Time
 	// shortAt is the end of the last data that did not fit. A smaller part of it that fits does not end the wait.
 	shortAt int64
@@ -57,18 +59,21 @@ func (c *reservingCopy) AppendSummarized(offset int64, data, summaries []byte) (
 		return c.Copy.AppendSummarized(offset, data, summaries)
 	}
 	reserve := min(u.Usable()/100*reservePercent, maxReserve)
-	room := max(u.Available-reserve, 0)
-	fits := min(wanted, room)
-	c.allowed = min((room-fits)/8, measureBytes) // Queues, indexes and other brokers use the disk too.
 	switch {
-	case room > wanted && offset > c.shortAt:
+	case u.Available-reserve > wanted && offset > c.shortAt:
 		c.shortSince = time.Time{}
-	case fits == wanted:
+		c.halvings = 0
+	case u.Available-(reserve>>c.halvings) >= wanted:
 	case c.shortSince.IsZero():
 		c.shortSince = time.Now()
 	case time.Since(c.shortSince) >= reserveTime:
-		fits = wanted
+		c.shortSince = time.Now()
+		c.halvings++
 	}
+	reserve >>= c.halvings
+	room := max(u.Available-reserve, 0)
+	fits := min(wanted, room)
+	c.allowed = min((room-fits)/8, measureBytes) // Queues, indexes and other brokers use the disk too.
 	size, err = c.Copy.AppendSummarized(offset, data[:fits], summaries)
 	if err == nil && fits < wanted {
 		c.shortAt = offset + wanted
