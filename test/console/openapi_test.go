@@ -138,7 +138,7 @@ func TestOpenAPI(t *testing.T) {
 		if path == "/history" {
 			path += "?series=in"
 		}
-		if !strings.Contains(path, "{") {
+		if !strings.Contains(path, "{") && path != "/activity" { // Like the other paths about one user, it needs access control.
 			check("GET", path, nil)
 			checked++
 		}
