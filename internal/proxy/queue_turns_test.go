@@ -39,7 +39,7 @@ func TestQueuesGetEqualSharesAtEachRate(t *testing.T) {
 				t.Errorf("with pauses of %v, a queue gets %d messages in a row, want %d", row.pause, got, row.inARow)
 			}
 			time.Sleep(time.Minute)
-			if turns.next(queues) == turns.next(queues) {
+			if first := turns.next(queues); turns.next(queues) == first {
 				t.Error("after a quiet minute, two messages go to the same queue")
 			}
 		})
