@@ -38,9 +38,8 @@ func TestEpochs(t *testing.T) {
 	}
 }
 
-// TestOpenAPI checks that the document is valid, and that requests and responses of all GET operations and of some changes match it.
-func TestOpenAPI(t *testing.T) {
-	s := startServer(t, nil)
+// openAPIOf returns the valid document of a server, and a function that checks a request and its response against it.
+func openAPIOf(t *testing.T, s *server) (*openapi3.T, func(method, path string, in any) []byte) {
 	resp, err := http.Get(s.url + "/api/v1/openapi.json") // without a login
 	if err != nil {
 		t.Fatal(err)
@@ -100,6 +99,13 @@ func TestOpenAPI(t *testing.T) {
 		}
 		return out
 	}
+	return document, check
+}
+
+// TestOpenAPI checks that the document is valid, and that requests and responses of all GET operations and of some changes match it.
+func TestOpenAPI(t *testing.T) {
+	s := startServer(t, nil)
+	document, check := openAPIOf(t, s)
 	check("POST", "/topics", map[string]any{"name": "orders", "queues": 2})
 	check("POST", "/groups", map[string]any{"name": "billing"})
 	var sent struct{ Place string }
@@ -138,7 +144,15 @@ func TestOpenAPI(t *testing.T) {
 		if path == "/history" {
 			path += "?series=in"
 		}
-		if !strings.Contains(path, "{") && path != "/activity" { // Like the other paths about one user, it needs access control.
+		if path == "/activity" { // It needs access control.
+			secured := startServer(t, nil, "--auth")
+			_, checkSecured := openAPIOf(t, secured)
+			checkSecured("POST", "/topics", map[string]any{"name": "orders"})
+			checkSecured("POST", "/topics/orders/messages", map[string]any{"body": "{}"})
+			checkSecured("GET", path+"?user=admin", nil)
+			continue
+		}
+		if !strings.Contains(path, "{") {
 			check("GET", path, nil)
 			checked++
 		}
