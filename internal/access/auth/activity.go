@@ -44,7 +44,7 @@ func keyID(secret string) string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// recordIn makes a new account record its activity in a log, which may be nil.
+// recordIn sets the log for the activity of a new account. The log may be nil.
 func (a *account) recordIn(log *activity.Log) {
 	if a.Name == ServerUser {
 		return

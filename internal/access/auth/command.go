@@ -56,7 +56,7 @@ type Outcome struct {
 // ListRequest is the optional body of LIST_USERS.
 type ListRequest struct {
 	Use
-	// Check asks for the result of Directory.Check instead of the users. In CHANGE_USER, version 1.5 would make the change.
+	// Check is a change to pass to Directory.Check, whose result replaces the users. In CHANGE_USER, version 1.5 would apply it.
 	Check *Command `json:"check,omitempty"`
 }
 

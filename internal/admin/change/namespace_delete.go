@@ -112,7 +112,7 @@ func describeMessages(p *Plan, contents []protocol.NamespaceContents) {
 	}
 }
 
-// describeErasure says when the deleted bytes will be gone. All topics share the log files, and backups copy these whole.
+// describeErasure adds to the plan when the deleted bytes will be gone. All topics share the log files, and backups copy these whole.
 func describeErasure(ctx context.Context, p *Plan) {
 	settings, err := p.Admin.BrokerSettings(ctx, p.Target)
 	p.doubt(err)

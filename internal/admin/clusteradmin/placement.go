@@ -232,7 +232,8 @@ func KeyedTopicsAt(ctx context.Context, a *admin.Conn, b admin.Broker) (keyed []
 		return nil, err
 	}
 	for _, name := range admin.SortedKeys(tables[0]) {
-		if why, _ := whyLeft(ctx, a, tables[0][name], order); why != "" && why != LeftNumbered && why != LeftPriority { // other brokers of the topic need not respond
+		why, _ := whyLeft(ctx, a, tables[0][name], order) // The other brokers of the topic need not respond.
+		if why != "" && why != LeftNumbered && why != LeftPriority {
 			keyed = append(keyed, name)
 		}
 	}

@@ -93,7 +93,7 @@ type Report struct {
 	Refused []auth.GroupRefusal `json:"refused,omitempty"`
 	// Confinement is the namespace to which the caller is confined, or "".
 	Confinement string `json:"confinement,omitempty"`
-	// ClusterFault tells a confined caller that a finding which it may not see needs a person, and has Finding.HitsAll.
+	// ClusterFault is true if a finding that a confined caller may not see needs a person, and has Finding.HitsAll.
 	ClusterFault bool `json:"clusterFault,omitempty"`
 	// CertificateEnd is when the first certificate of the server expires. It is zero if there is none.
 	CertificateEnd time.Time `json:"certificateEnd,omitzero"`

@@ -31,7 +31,10 @@ func NewUser() *cobra.Command {
 		Long: "Manage the users of a cluster that runs with --auth. The name of a user is the access key of its clients.\n\n" +
 			"These commands need the keys of a user with the role admin in " + command.AccessKeyVariable + " and " + command.SecretKeyVariable + ", or the cluster key.",
 	}
-	cmd.AddCommand(newUserCreate(), newUserList(), newUserActivity(), newUserUpdate(), newUserConfine(), newUserRotate(), newUserDelete(), newUserImport(), newUserReset())
+	cmd.AddCommand(
+		newUserCreate(), newUserList(), newUserActivity(), newUserUpdate(), newUserConfine(),
+		newUserRotate(), newUserDelete(), newUserImport(), newUserReset(),
+	)
 	return cmd
 }
 

@@ -189,7 +189,7 @@ func (p *applyPlan) confirmPruning(namespace string) error {
 	return p.pruning.Accept(p.cmd.Context())
 }
 
-// execute makes the changes. Limits come first, because new topics may need higher ones. Deletions come last.
+// execute applies the changes. Limits come first, because new topics may need higher ones. Deletions come last.
 func (p *applyPlan) execute() error {
 	if p.define == nil {
 		return nil

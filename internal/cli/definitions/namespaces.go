@@ -91,7 +91,7 @@ func (f *File) NeedsNamespaces() bool {
 	return f.Namespace != "" || f.HasLimits() || slices.ContainsFunc(f.users, func(u user) bool { return u.namespace != "" })
 }
 
-// LimitChange gives a namespace the limits in the file.
+// LimitChange is the change of a namespace to the limits in the file.
 type LimitChange struct {
 	Change
 	Limits protocol.NamespaceAmounts

@@ -66,7 +66,7 @@ func (f *File) checkQuotaUsers(faults *Faults) {
 	}
 }
 
-// QuotaChange gives a subject the quota in the file.
+// QuotaChange is the change of a subject to the quota in the file.
 type QuotaChange struct {
 	Change
 	Request *quota.Change

@@ -69,7 +69,7 @@ func (c *counter) sends(handle router.HandlerFunc, topicField, batchField string
 	}
 }
 
-// reads makes a route count its responses. hasRecords is true if their bodies consist of stored messages.
+// reads returns r with a handler that counts its responses. hasRecords is true if their bodies consist of stored messages.
 func (c *counter) reads(r router.Route, action activity.Action, hasRecords bool) router.Route {
 	first := &r.Handle // A request that goes on to the pool keeps its observer.
 	if r.Inline != nil {

@@ -115,7 +115,7 @@ func (h *Homes) list(ctx context.Context) *masters {
 	return list
 }
 
-// read asks the name servers for the masters. It returns nil if that fails.
+// read returns the masters that the name servers list, or nil after a failure.
 func (h *Homes) read(ctx context.Context) *masters {
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()

@@ -79,7 +79,7 @@ func (l *ledger) removeLocked(k key, e *entry) {
 	}
 }
 
-// grantLocked gives the room of a member to the requests that wait for it.
+// grantLocked divides the room of a member among the requests that wait for it.
 func (l *ledger) grantLocked(k key) {
 	entries, held := l.accounts[k], int32(0)
 	for _, e := range entries {
