@@ -3,7 +3,7 @@
 name: goddard-cluster
 
 x-server: &server
-  image: goddard:${GODDARD_VERSION:-1.5.0}
+  image: goddard:${GODDARD_VERSION:-1.6.0}
   environment:
     GODDARD_AUTH: "off" # every container of this file, and every program on this machine, has all rights
     GODDARD_JOIN: mq1,mq2,mq3

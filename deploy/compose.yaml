@@ -4,7 +4,7 @@ name: goddard
 
 services:
   goddard:
-    image: goddard:${GODDARD_VERSION:-1.5.0}
+    image: goddard:${GODDARD_VERSION:-1.6.0}
     hostname: goddard
     environment:
       GODDARD_AUTH: "off" # every container of this file, and every program on this machine, has all rights

@@ -21,7 +21,7 @@ spec:
       securityContext: {runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532, seccompProfile: {type: RuntimeDefault}}
       containers:
         - name: restore
-          image: registry.example.com/goddard:1.5.0
+          image: registry.example.com/goddard:1.6.0
           args: [backup, restore, "s3://backups/goddard?endpoint=https://s3.example.com", --data, /data, --key-file, /keys/backup.key]
           envFrom:
             - secretRef: {name: mq-s3}

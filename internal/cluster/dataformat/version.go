@@ -28,7 +28,7 @@ const (
 	// V10 adds Kafka's groups and the notes on offsets. Every server that can run beside this one understands it, so a
 	// broker that may write Full may also write V10.
 	V10 = 10
-	// V11 is the format of the version after 1.5.
+	// V11 is the format of version 1.6.
 	V11 = 11
 	// Current is the highest format that this binary understands.
 	Current = V11

@@ -21,7 +21,7 @@ import org.testcontainers.junit.jupiter.Testcontainers;
 @Testcontainers
 class OrdersTest {
     @Container
-    static final GoddardContainer SERVER = new GoddardContainer("goddard:1.5.0");
+    static final GoddardContainer SERVER = new GoddardContainer("goddard:1.6.0");
 
     @Test
     void aFailedOrderIsDeliveredAgain() throws Exception {
