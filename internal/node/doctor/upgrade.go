@@ -12,6 +12,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/node"
+	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -48,11 +50,29 @@ func (d *diagnosis) addUpgradeSteps() {
 		d.add(upgradeCheck, Warning, "if they must be gone by a deadline, set unreadReservedTime",
 			"unread messages and dead letters will stay beyond 14 days, unless 'goddard config set' has set a time")
 	}
-	if d.cfg.Access != nil {
-		d.add(upgradeCheck, Warning, "let a reverse proxy with TLS set X-Forwarded-Proto; see docs/operate/tls.md",
-			"with the cluster's CA, pages will redirect to HTTPS, and logins without TLS will be a finding")
+	if r := d.cfg.Broker.Replication; r.Controller && !r.AllAck {
+		d.add(upgradeCheck, Warning, "see docs/operate/replication.md#wait-for-a-majority",
+			"with allAckInSyncStateSet=false, if inSyncReplicas=%d is a majority, a master will refuse sends "+
+				"while fewer replicas are in sync", r.Replicas)
 	}
+	d.addTLSSteps()
 	d.add(upgradeCheck, Warning, "read the beginning of CHANGELOG.md",
 		"scripts and applications cannot be checked: more changes will need --yes or --force, "+
 			"and a topic's first group will get its stored messages")
+}
+
+func (d *diagnosis) addTLSSteps() {
+	endpoint, _, _ := node.OpenTLS(d.cfg)
+	if endpoint == nil { // checkTLS reports the error.
+		return
+	}
+	if endpoint.Mode() == tlsconfig.Disabled && d.cfg.Access != nil {
+		d.add(upgradeCheck, Warning, "set GODDARD_TLS=false for commands on other machines",
+			"commands will send secret keys only with TLS, but tls.server.mode is disabled")
+	}
+	hasCA := d.cfg.Cluster != nil && d.cfg.ClusterKey.File != "" && !d.cfg.ClusterKey.Optional
+	if hasCA && endpoint.Mode() == tlsconfig.Permissive && endpoint.PlainLogins() == tlsconfig.LoginsUnset {
+		d.add(upgradeCheck, Warning, "let a reverse proxy with TLS set X-Forwarded-Proto; see docs/operate/tls.md",
+			"with the cluster's CA, pages will redirect to HTTPS, and logins without TLS will be a finding")
+	}
 }
