@@ -52,6 +52,7 @@ func TestFilesNameTheVersionOfTheProgram(t *testing.T) {
 		{"deploy/compose-cluster.yaml", `GODDARD_VERSION:-(.+)}`},
 		{"docs/develop/testing.md", `"goddard:(.+)"`},
 		{"examples/testcontainers/src/test/java/shop/OrdersTest.java", `"goddard:(.+)"`},
+		{"docs/operate/upgrade.md", `goddard_(\d[^_]*)_`},
 		{"docs/start/install.md", inInstall},
 		{"docs/zh-CN/start/install.md", inInstall},
 		{"docs/start/production.md", `goddard, tag: (.+)}`},
