@@ -216,7 +216,7 @@ func (f *consumeFlags) read(cmd *cobra.Command, topic string, queues []client.Qu
 		more, err = f.printTail(cmd, topic, r, p)
 	}
 	if more && err == nil {
-		err = f.poll(cmd, r, p)
+		err = f.poll(cmd, topic, r, p)
 	}
 	if err == nil && cmd.Context().Err() == nil && p.printed == 0 && f.filter+f.sql != "" {
 		cmd.PrintErrf("no message matches the filter %s\n", f.filter+f.sql)
@@ -225,13 +225,17 @@ func (f *consumeFlags) read(cmd *cobra.Command, topic string, queues []client.Qu
 }
 
 // poll prints the messages of r, until r ends, --max is reached, or the command is interrupted.
-func (f *consumeFlags) poll(cmd *cobra.Command, r *client.Reader, p *printer) error {
+func (f *consumeFlags) poll(cmd *cobra.Command, topic string, r *client.Reader, p *printer) error {
 	ctx := cmd.Context()
 	reached := false // the cluster answered
 	unreadable := int64(0)
 	warnings, polled := retryWarnings{}, time.Now()
+	watch := damageWatch{flags: f, cmd: cmd, topic: topic, reader: r}
 	for {
-		messages, err := r.Poll(ctx)
+		messages, err := watch.poll(ctx)
+		if errors.Is(err, io.EOF) {
+			watch.finish()
+		}
 		switch {
 		case (errors.Is(err, io.EOF) || ctx.Err() != nil) && unreadable > 0:
 			return fmt.Errorf("%s skipped", render.Counted(unreadable, "message"))
@@ -251,6 +255,7 @@ func (f *consumeFlags) poll(cmd *cobra.Command, r *client.Reader, p *printer) er
 		}
 		reached = true
 		for _, m := range messages {
+			watch.received(m)
 			if more, err := p.print(m); err != nil || !more {
 				return err
 			}
