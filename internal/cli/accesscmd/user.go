@@ -254,13 +254,21 @@ func newUserRotate() *cobra.Command {
 	return cmd
 }
 
+// forgetsKeys precedes the question for every user, because servers do not tell whether a user has ended keys.
+const forgetsKeys = "Servers forget the ended keys of a deleted user, so an old file of users can bring them back. If a key\n" +
+	"has leaked, keep the user: run 'goddard user rotate NAME --grace 0' and 'goddard user update NAME --disable'."
+
 func newUserDelete() *cobra.Command {
 	var c userChange
 	cmd := &cobra.Command{
 		Use:   "delete NAME...",
 		Short: "Delete users with their keys, passwords and rights",
-		Long:  "Delete users with their keys, passwords and rights. The command asks for confirmation. Without a\nterminal, it needs --yes.",
+		Long: "Delete users with their keys, passwords and rights. The command asks for confirmation. Without a\n" +
+			"terminal, it needs --yes.\n\n" + forgetsKeys,
 		RunE: func(cmd *cobra.Command, names []string) error {
+			if !c.confirm.Yes {
+				cmd.PrintErrln(forgetsKeys)
+			}
 			question := "Delete " + strings.Join(names, ", ") + "? Their clients are refused at once."
 			if err := c.confirm.Confirm(cmd, change.Known{Asks: change.AskAlways}, question); err != nil {
 				return err

@@ -45,6 +45,7 @@ func TestOldKeysAreFoundInEachProtocol(t *testing.T) {
 	}
 	g.expect(g.admin, "user list -o json", true, `"clients":[{"address":"127.0.0.1"`)
 	g.expect(g.admin, "user delete http", false, "--yes")
+	g.expect(g.admin, "user delete http", false, "forget the ended keys")
 	_, names, _ := runProgram(t, append(environOf(g.admin), "NAMESRV_ADDR="+g.says["name server"]), "__complete", "user", "rotate", "gr")
 	if want := "grpc\n:4\n"; names != want {
 		t.Errorf("user rotate gr<TAB>: %q, want %q", names, want)
