@@ -61,12 +61,28 @@ func (f *File) Plan(d *clusteradmin.Defined) (*Plan, error) {
 	}, func(e *entry[topicConfig], brokers []string) {
 		p.Topics = append(p.Topics, protocol.TopicDefinition{Config: e.config, Brokers: brokers})
 	})
+	for _, e := range f.groups {
+		if e.config.LiteParent() != "" && !slices.Contains(e.keys, "orderly") {
+			e.config.ConsumeMessageOrderly = orderlyByDefault(d.Groups[e.name])
+		}
+	}
 	planEntries(p, &faults, &groups, f.groups, d.Groups, d.Brokers, func(*entry[groupConfig]) []string { return d.Brokers },
 		func(e *entry[groupConfig], brokers []string) {
 			all := e.brokers == nil && len(brokers) == len(d.Brokers)
 			p.Groups = append(p.Groups, protocol.GroupDefinition{Config: e.config, Brokers: brokers, All: all})
 		})
 	return p, faults.orNil()
+}
+
+// orderlyByDefault reports whether a lite group is orderly if its entry does not say. A new one is, because a push consumer
+// would otherwise handle the messages of a lite topic concurrently. An existing one stays as it is.
+func orderlyByDefault(existing map[string]*groupConfig) bool {
+	for _, c := range existing {
+		if !c.ConsumeMessageOrderly {
+			return false
+		}
+	}
+	return true
 }
 
 // brokerGroupsOf describes the broker groups of a cluster, for the choice among them.

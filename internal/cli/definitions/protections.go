@@ -64,6 +64,9 @@ func groupProtections(c *groupConfig) (list []protection) {
 func (k *kind[C]) dropped(old *C, e *entry[C]) string {
 	var missing []string
 	for _, p := range k.protections(old) {
+		if slices.Contains(k.protections(e.config), p) { // A default keeps it.
+			continue
+		}
 		if _, isAttribute := (*k.attributes(e.config))[p.key]; !isAttribute && !slices.Contains(e.keys, p.key) {
 			missing = append(missing, p.key+": "+p.value)
 		}

@@ -107,10 +107,14 @@ func writeEntries[C any, M ~map[string]*C](k *kind[C], all map[string]M, brokers
 		if !namespace.Contains(team, key) {
 			continue
 		}
-		defaults := k.create(key)
 		for _, v := range variants(k, all[key], brokers) {
 			if v.config == nil {
 				continue
+			}
+			defaults := k.create(key)
+			if g, ok := any(v.config).(*groupConfig); ok && g.LiteParent() != "" {
+				// Always write the key orderly, because its default depends on the cluster: see orderlyByDefault.
+				any(defaults).(*groupConfig).ConsumeMessageOrderly = !g.ConsumeMessageOrderly
 			}
 			n := &yaml.Node{Kind: yaml.MappingNode}
 			add(n, "name", name(shortName(team, key)))
