@@ -19,7 +19,7 @@ func Holds(ctx context.Context, a *admin.Conn, t admin.Target, topic string) (ma
 	if err != nil {
 		return nil, err
 	}
-	answers, err := admin.Each("ask which groups hold the log", masters, func(b admin.Broker) (*protocol.LogHolds, error) {
+	answers, err := admin.Each("ask which groups hold unread messages", masters, func(b admin.Broker) (*protocol.LogHolds, error) {
 		req := &remoting.Command{Code: protocol.GetLogHolds, Header: header.Of(&protocol.TopicHeader{Topic: topic})}
 		body, err := admin.Fetch[protocol.LogHolds](ctx, a, b.Addr, req, "the holds of topic "+topic)
 		if admin.IsCode(err, protocol.RequestCodeNotSupported) {

@@ -145,7 +145,7 @@ func describeTopic(cmd *cobra.Command, a *admin.Conn, t admin.Target, topic stri
 	if statsErr == nil && groupsErr == nil {
 		holds, err := awaitHolds()
 		if err != nil { // The description is useful without them.
-			a.Notice("the groups that hold the log are not known: %v", err)
+			a.Notice("the groups that hold unread messages are not known: %v", err)
 		}
 		d.addHolds(holds)
 	}

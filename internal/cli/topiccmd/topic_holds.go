@@ -13,7 +13,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// addHolds adds the groups whose unread messages hold the log.
+// addHolds adds the groups for which retention keeps unread messages.
 func (d *topicDescription) addHolds(holds map[string]protocol.LogHolds) {
 	for i := range d.Brokers {
 		b := &d.Brokers[i]
@@ -24,7 +24,7 @@ func (d *topicDescription) addHolds(holds map[string]protocol.LogHolds) {
 }
 
 func (d *topicDescription) printHolds(out io.Writer) error {
-	table := render.Table{Head: []string{"BROKER", "GROUP", "UNREAD", "OLDEST", "LOG HELD", "OF ITS SPACE", "SIZE", "STATE"}}
+	table := render.Table{Head: []string{"BROKER", "GROUP", "UNREAD", "OLDEST", "SPACE HELD", "OF ITS SPACE", "SIZE", "STATE"}}
 	found := false
 	for _, b := range d.Brokers {
 		if b.Refused {
@@ -50,7 +50,7 @@ func (d *topicDescription) printHolds(out io.Writer) error {
 	if !found {
 		return nil
 	}
-	if _, err := render.Fprintf(out, "\nUnread messages hold the log:\n"); err != nil {
+	if _, err := render.Fprintf(out, "\nUnread messages that are kept:\n"); err != nil {
 		return err
 	}
 	return table.Print(out)

@@ -154,7 +154,7 @@ func (c *Cleaner) fullError(used int) error {
 		text += "; this broker can remove nothing, because its log has only one file (mappedFileSizeCommitLog)"
 	}
 	if cfg.HoldUnread {
-		text += "; add disk space, or see with 'goddard group check' whether unread messages hold the log"
+		text += "; add disk space, or see with 'goddard group check' whether unread messages take the space"
 	}
 	return errors.New(text)
 }

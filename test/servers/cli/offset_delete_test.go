@@ -27,7 +27,7 @@ func TestOffsetDeleteEndsAHold(t *testing.T) {
 		{"no such topic", "offset delete billing clickz", exitFailed, "", "does not exist"},
 		{"no such group", "offset delete biling clicks", exitFailed, "", "has no offsets"},
 		{"a dry run", "offset delete billing clicks --dry-run", exitOK, `Group billing has 2 unread messages.*`, ""},
-		{"the hold", "topic describe clicks", exitOK, `.*hold the log:\n.*broker-a +billing +2 .*`, ""},
+		{"the hold", "topic describe clicks", exitOK, `.*that are kept:\n.*broker-a +billing +2 .*`, ""},
 		{"the deletion", "offset delete billing clicks --yes", exitOK, `offsets of .* deleted at broker-a .*`, "2 unread"},
 		{"no hold", "topic describe clicks", exitOK, `.*Consumer groups: none\n`, ""},
 	} {

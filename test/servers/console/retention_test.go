@@ -48,7 +48,7 @@ func TestRetentionOfATopic(t *testing.T) {
 	shows(">3d<", `value="default"`, "default of the broker", `value="600"`)
 }
 
-func TestTopicPageShowsWhoHoldsTheLog(t *testing.T) {
+func TestTopicPageShowsWhoHoldsMessages(t *testing.T) {
 	t.Parallel()
 	r := startWith(t, options{broker: func(c *broker.Config) { c.Store.Retention.UnreadReserved = 14 * 24 * time.Hour }})
 	r.must("POST", "/topics", map[string]any{"name": "pay", "queues": 1}, nil)
@@ -57,6 +57,7 @@ func TestTopicPageShowsWhoHoldsTheLog(t *testing.T) {
 	r.must("PUT", "/groups/billing/offsets", map[string]any{"topic": "pay", "to": "beginning"}, nil)
 	page := r.page("/topics/pay")
 	_, holds, _ := strings.Cut(page, `id="holds"`)
+	_, holds, _ = strings.Cut(holds, "Unread messages that are kept")
 	if !strings.Contains(holds, ">billing</a>") || !strings.Contains(page, "up to 14d for unread messages") {
 		t.Errorf("the page lacks the hold:\n%s", page)
 	}
