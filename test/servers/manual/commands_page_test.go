@@ -54,6 +54,14 @@ func TestSharedFlagsAreDescribedOnce(t *testing.T) {
 	add("purge", "all", "another meaning")
 	add("server", "dev", "a flag of servers")
 	add("broker", "dev", "a flag of servers")
+	add("bench", "queues", "a flag of topics")
+	topic := &cobra.Command{Use: "topic"}
+	root.AddCommand(topic)
+	for _, name := range []string{"create", "update"} {
+		cmd := &cobra.Command{Use: name, Run: func(*cobra.Command, []string) {}}
+		cmd.Flags().Bool("queues", false, "a flag of topics")
+		topic.AddCommand(cmd)
+	}
 	page := commandsPage(root)
 	for text, want := range map[string]int{
 		"the usual meaning":                      1,
@@ -61,6 +69,8 @@ func TestSharedFlagsAreDescribedOnce(t *testing.T) {
 		"a flag of servers":                      1,
 		"[Shared flags](#shared-flags): `--all`": sharedFrom,
 		"(#goddard-server): `--dev`":             1,
+		"a flag of topics":                       2,
+		"(#goddard-topic-create): `--queues`":    1,
 	} {
 		if got := strings.Count(page, text); got != want {
 			t.Errorf("%q occurs %d times, want %d:\n%s", text, got, want, page)
@@ -95,17 +105,29 @@ func commandsPage(root *cobra.Command) string {
 	for _, flag := range shared {
 		page.WriteString(flag.markdown)
 	}
+	var family []*cobra.Command // the commands so far that have the same top command
 	for _, cmd := range commands {
-		page.WriteString(commandSection(cmd, shared, server))
+		if cmd.Parent() == root {
+			family = nil
+		}
+		models := family
+		if cmd != server {
+			models = append([]*cobra.Command{server}, family...)
+		}
+		page.WriteString(commandSection(cmd, shared, models))
+		family = append(family, cmd)
 	}
 	return page.String()
 }
 
-// withSubcommands returns a command, followed by all commands below it.
+// forMaintainers is the command whose subcommands the page only names, because they describe the formats of files.
+const forMaintainers = "dump"
+
+// withSubcommands returns a command, followed by the commands below it that have a section.
 func withSubcommands(cmd *cobra.Command) []*cobra.Command {
 	all := []*cobra.Command{cmd}
 	for _, sub := range cmd.Commands() {
-		if sub.IsAvailableCommand() {
+		if sub.IsAvailableCommand() && cmd.Name() != forMaintainers {
 			all = append(all, withSubcommands(sub)...)
 		}
 	}
@@ -133,8 +155,8 @@ func sharedFlags(commands []*cobra.Command, ofServer []flagItem) []flagItem {
 }
 
 // commandSection returns the description, the usage, the flags and the examples of a command. It only names the flags
-// that are shared, or that the server has too.
-func commandSection(cmd *cobra.Command, shared []flagItem, server *cobra.Command) string {
+// that are shared, or that one of the models has too, and links to the first such model.
+func commandSection(cmd *cobra.Command, shared []flagItem, models []*cobra.Command) string {
 	blocks := []string{
 		strings.Repeat("#", len(strings.Fields(cmd.CommandPath()))) + " " + cmd.CommandPath(),
 		helpAsMarkdown(cmp.Or(cmd.Long, cmd.Short+".")),
@@ -146,7 +168,11 @@ func commandSection(cmd *cobra.Command, shared []flagItem, server *cobra.Command
 	}
 	var subcommands []string
 	for _, sub := range cmd.Commands() {
-		if sub.IsAvailableCommand() {
+		switch {
+		case !sub.IsAvailableCommand():
+		case cmd.Name() == forMaintainers:
+			subcommands = append(subcommands, "`"+sub.Name()+"`")
+		default:
 			subcommands = append(subcommands, commandLink(sub))
 		}
 	}
@@ -159,14 +185,15 @@ func commandSection(cmd *cobra.Command, shared []flagItem, server *cobra.Command
 		blocks = append(blocks, "Aliases: `"+strings.Join(cmd.Aliases, "`, `")+"`")
 	}
 	var own string
-	var sharedNames, serverNames []string
-	ofServer := flagsOf(server)
+	var sharedNames []string
+	namesByModel := make([][]string, len(models))
 	for _, flag := range flagsOf(cmd) {
+		model := slices.IndexFunc(models, func(other *cobra.Command) bool { return slices.Contains(flagsOf(other), flag) })
 		switch name := "`--" + flag.name + "`"; {
 		case slices.Contains(shared, flag):
 			sharedNames = append(sharedNames, name)
-		case cmd != server && slices.Contains(ofServer, flag):
-			serverNames = append(serverNames, name)
+		case model >= 0:
+			namesByModel[model] = append(namesByModel[model], name)
 		default:
 			own += flag.markdown
 		}
@@ -174,7 +201,9 @@ func commandSection(cmd *cobra.Command, shared []flagItem, server *cobra.Command
 	if own != "" {
 		blocks = append(blocks, strings.TrimSuffix(own, "\n"))
 	}
-	addList("Flags as for "+commandLink(server), serverNames)
+	for i, model := range models {
+		addList("Flags as for "+commandLink(model), namesByModel[i])
+	}
 	addList("[Shared flags](#shared-flags)", sharedNames)
 	if cmd.Example != "" {
 		blocks = append(blocks, "```sh"+strings.ReplaceAll("\n"+cmd.Example, "\n  ", "\n")+"\n```")
