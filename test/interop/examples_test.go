@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/testcluster/testcert"
+	"github.com/goddard-mq/goddard/internal/testcluster/testmanual"
 	"github.com/goddard-mq/goddard/test/interop/rig"
 )
 
@@ -65,6 +66,9 @@ func TestExamples(t *testing.T) {
 			}
 			t.Run("open", func(t *testing.T) { e.run(t, false) })
 			t.Run("keys", func(t *testing.T) { e.run(t, true) })
+			if e.language == "Spring" {
+				t.Run("tls", e.runSpringWithTLS)
+			}
 			if e.language == "Python" || e.language == "Node" { // the other clients use TLS by default, or are not gRPC clients
 				t.Run("tls", e.runWithTLS)
 				t.Run("worker", workers[e.language].run)
@@ -136,6 +140,42 @@ func (e *example) runWithTLS(t *testing.T) {
 	}
 	if out := runInExample(t, e.dir, trusting(authority), command...); !strings.Contains(out, "hello from "+e.language) {
 		t.Errorf("the example has not received its message:\n%s", out)
+	}
+}
+
+// The example has the lines that the manual asks for. With the manual's options, it works only if it trusts the cluster's CA.
+func (e *example) runSpringWithTLS(t *testing.T) {
+	t.Parallel()
+	read := func(path string) string {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(text)
+	}
+	blocks := testmanual.Blocks(read("../../docs/develop/spring-boot.md"), "TLS")
+	for i, file := range []string{"resources/application.properties", "java/hello/Application.java"} {
+		if !strings.Contains(read(filepath.Join(e.dir, "src/main", file)), strings.TrimSpace(blocks[i].Text)) {
+			t.Errorf("%s lacks the manual's %s", file, blocks[i].Text)
+		}
+	}
+
+	nameServer, caFile := rig.StartEnforcing(t, "hello-spring")
+	run := func(trusted string) string {
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+		defer cancel()
+		options := regexp.MustCompile(`-D\S+`).FindAllString(strings.ReplaceAll(blocks[2].Text, "ca.pem", trusted), -1)
+		cmd := exec.CommandContext(ctx, e.command[0], append(options, e.command[1:]...)...)
+		cmd.Dir = e.dir
+		cmd.Env = []string{"NAMESRV_ADDR=" + nameServer, "GODDARD_ACCESS_KEY=shop", "GODDARD_SECRET_KEY=secret-of-shop"}
+		out, _ := cmd.CombinedOutput()
+		return string(out)
+	}
+	if out := run(caFile); !strings.Contains(out, "hello from Spring") {
+		t.Errorf("the example has not received its message:\n%s", out)
+	}
+	if out := run(testcert.Authority(t).CertFile); !strings.Contains(out, "RemotingSendRequestException") {
+		t.Errorf("the example has not refused a certificate of an unknown authority:\n%s", out)
 	}
 }
 

@@ -5,12 +5,16 @@ package kafka
 
 import (
 	"fmt"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/testcluster/testcert"
+	"github.com/goddard-mq/goddard/internal/testcluster/testmanual"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
+	"github.com/goddard-mq/goddard/test/interop/rig"
 )
 
 // The subtests share one JVM, so they run one after the other.
@@ -28,6 +32,11 @@ func TestClients(t *testing.T) {
 	t.Run("access control", func(t *testing.T) {
 		s := startSingle(t, "--auth", "--set", `initAuthenticationUser={"username":"root","password":"secret-of-root"}`)
 		newClients(t, s, jvm).testLogin(t)
+	})
+	t.Run("TLS", func(t *testing.T) {
+		bootstrap := rig.FreeAddr(t)
+		nameServer, caFile := rig.StartEnforcing(t, "billing", "--kafka-listen", bootstrap)
+		newClients(t, servers{nameServer, bootstrap}, jvm).testTLS(t, caFile)
 	})
 }
 
@@ -184,5 +193,26 @@ func (c clients) testLogin(t *testing.T) {
 		own.consume(t, name, name, 1, own.login("shop", "wrong")...).complains(t, refusals[0])
 		own.produce(t, "salaries", record, login...).complains(t, refusals[1])
 		own.consume(t, name, "others", 1, login...).complains(t, refusals[2])
+	})
+}
+
+// With the manual's settings, a client works only if it trusts the cluster's CA.
+func (c clients) testTLS(t *testing.T, caFile string) {
+	page, err := os.ReadFile("../../../docs/develop/kafka.md")
+	must(t, err)
+	blocks := testmanual.Blocks(string(page), "With access control and TLS")
+	c.each(t, func(t *testing.T, name string, own, _ client) {
+		block, refusal := blocks[0], "SslAuthenticationException"
+		if name == "librdkafka" {
+			block, refusal = blocks[1], "certificate verify failed"
+		}
+		trusting := func(file string) []string {
+			text := strings.NewReplacer("ca.pem", file, "SECRET_KEY", "secret-of-shop").Replace(block.Text)
+			return strings.Split(strings.TrimSpace(text), "\n")
+		}
+		record := "h:v\tkey\t" + name + "\n"
+		own.produce(t, "orders", record, trusting(caFile)...).ok(t)
+		sameLines(t, own.consume(t, "orders", "billing", 1, trusting(caFile)...).ok(t), record)
+		own.consume(t, "orders", "billing", 1, trusting(testcert.Authority(t).CertFile)...).complains(t, refusal)
 	})
 }

@@ -6,10 +6,7 @@ package rig
 import (
 	"io"
 	"net"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 
@@ -20,10 +17,7 @@ import (
 // address of the balancer, which the listeners advertise.
 func StartBehindBalancer(t *testing.T, flags ...string) (c *Cluster, addr string) {
 	t.Helper()
-	key := filepath.Join(t.TempDir(), "cluster.key")
-	if err := os.WriteFile(key, []byte(strings.Repeat("k", 64)), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	key := writeClusterKey(t)
 	front := testport.Listen(t)
 	c, addr = newServers(t, 3, 3, nil), front.Addr().String()
 	c.KeyFile = key

@@ -29,8 +29,8 @@ def show(field: bytes | None) -> str:
 
 
 def stop_if_denied(error: KafkaError) -> None:
-    """Ends the action after a refused login, which librdkafka would repeat for ever."""
-    if error.code() == KafkaError._AUTHENTICATION:
+    """Ends the action after a refused login or certificate, which librdkafka would repeat for ever."""
+    if error.code() in (KafkaError._AUTHENTICATION, KafkaError._SSL):
         raise KafkaException(error)
 
 

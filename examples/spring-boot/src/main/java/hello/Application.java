@@ -20,7 +20,11 @@ import org.springframework.stereotype.Component;
 @SpringBootApplication
 public class Application {
   @Component
-  @RocketMQMessageListener(topic = "orders", selectorExpression = "spring", consumerGroup = "hello-spring")
+  @RocketMQMessageListener(
+      topic = "orders",
+      selectorExpression = "spring",
+      consumerGroup = "hello-spring",
+      tlsEnable = "${tls.enable:false}")
   public static class OrderListener implements RocketMQListener<MessageExt> {
     final CompletableFuture<MessageExt> first = new CompletableFuture<>();
 
