@@ -9,9 +9,16 @@ package listener_test
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -25,6 +32,7 @@ import (
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/testcluster/testcert"
 	"github.com/goddard-mq/goddard/internal/testcluster/testsite"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
@@ -75,9 +83,9 @@ func (f *flow) checkComplete() {
 }
 
 // sdkFlows starts ordered messages and request-reply calls with the Go SDK.
-func (r *restartable) sdkFlows(ctx context.Context, nameServers ...string) []*flow {
+func (r *restartable) sdkFlows(ctx context.Context, cluster client.Option) []*flow {
 	t := r.t
-	options := client.Options(client.NameServers(nameServers...), client.Dialer(r.dialBalanced),
+	options := client.Options(cluster, client.Dialer(r.dialBalanced),
 		client.ClientIP(clientHost), client.Logger(slog.New(slog.DiscardHandler)))
 	p, err := client.NewProducer(options)
 	check(t, err)
@@ -192,7 +200,7 @@ func TestClientsDoNotNoticeRollingRestart(t *testing.T) {
 			r.command("topic create ordered requests push simple --queues 1")
 			sending, stop := context.WithCancel(t.Context())
 			defer stop()
-			flows := append(r.sdkFlows(sending, nameServers...),
+			flows := append(r.sdkFlows(sending, client.NameServers(nameServers...)),
 				r.grpcFlow(sending, "push", true, dial), r.grpcFlow(sending, "simple", false, dial))
 			for n := range 3 {
 				if took := r.restart(n); took > longestStop {
@@ -211,4 +219,50 @@ func TestClientsDoNotNoticeRollingRestart(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The steps are those of "Move to the cluster's CA" in docs/operate/tls.md.
+func TestClientsDoNotNoticeTheMoveToTheClustersCA(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		authority, template := testcert.Authority(t), new(x509.Certificate)
+		for i := range 3 {
+			template.IPAddresses = append(template.IPAddresses, net.ParseIP(testsite.Host(i)))
+		}
+		pair := authority.Sign(t, template)
+		own := []string{"--set=tls.server.certPath=" + pair.CertFile, "--set=tls.server.keyPath=" + pair.KeyFile}
+		keyFile := filepath.Join(t.TempDir(), "key")
+		check(t, os.WriteFile(keyFile, []byte(strings.Repeat("k", 64)), 0o600))
+		r := startRestartable(t, append(own, "--set=tls.server.mode=enforcing", "--cluster-key-file", keyFile)...)
+		s := &keyedSite{r.site, keyFile}
+
+		ca := s.caAt(r.running[0])
+		if s.handshake(ca, testsite.Host(0)+":9876", "") == nil {
+			t.Fatal("the server does not use its own certificate")
+		}
+		old, err := os.ReadFile(authority.CertFile)
+		check(t, err)
+		both := x509.NewCertPool()
+		both.AppendCertsFromPEM(append(old, ca.PEM()...))
+		cluster := client.Options(client.NameServers(r.NameServers()...), client.TLS(&tls.Config{RootCAs: both}))
+		a, err := client.NewAdmin(cluster, client.Dialer(r.client.Dial))
+		check(t, err)
+		defer func() { _ = a.Close() }()
+		for _, topic := range []string{"ordered", "requests"} {
+			check(t, a.CreateTopic(t.Context(), topic, 1))
+		}
+		sending, stop := context.WithCancel(t.Context())
+		defer stop()
+		flows := r.sdkFlows(sending, cluster)
+
+		for n, server := range r.running {
+			server.Args = slices.DeleteFunc(slices.Clone(server.Args), func(arg string) bool { return slices.Contains(own, arg) })
+			r.restart(n)
+		}
+		stop()
+		time.Sleep(maxDelay)
+		for _, f := range flows {
+			f.checkComplete()
+		}
+		s.wantTrusted("after the move", ca, r.running, 9876, 10911, 8080, 8081)
+	})
 }
