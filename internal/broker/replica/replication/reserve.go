@@ -15,6 +15,8 @@ const (
 	// The reserve is reservePercent of the disk, but at most maxReserve bytes.
 	reservePercent = 4
 	maxReserve     = 256 << 20
+	// minReserve is one block. A smaller reserve has no room for a state file.
+	minReserve = 4 << 10
 	// measureBytes is the most that is appended between two measurements of the disk.
 	measureBytes = 1 << 20
 	// reserveTime is how long the reserve stays free: three cleaning rounds by default.
@@ -29,8 +31,9 @@ const (
 //
 // Whenever cleaning has freed nothing within reserveTime, the follower uses half of what is left of the reserve. The state
 // record that lets it remove files may be among those that it has yet to copy, and the removal then needs the other half.
+// Once nothing is left, the follower tries every append, because its last log file may have room in what it has allocated.
 func WithReserve(log Copy, fsys vfs.FS, dir string) Copy {
-	return &reservingCopy{Copy: log, fs: fsys, dir: dir}
+	return &reservingCopy{Copy: log, fs: fsys, dir: dir, limit: maxReserve}
 }
 
 type reservingCopy struct {
@@ -39,8 +42,8 @@ type reservingCopy struct {
 	dir string
 	// allowed is the number of bytes that may be appended before the next measurement.
 	allowed int64
-	// halvings counts how often the reserve was halved since the disk last had room.
-	halvings uint
+	// limit is the most that is reserved. It shrinks while the disk has no room.
+	limit int64
 	// shortSince is the time since which records do not fit with the present reserve, or zero.
 	shortSince time.Time
 	// shortAt is the end of the last data that did not fit. A smaller part of it that fits does not end the wait.
@@ -62,15 +65,18 @@ func (c *reservingCopy) AppendSummarized(offset int64, data, summaries []byte) (
 	switch {
 	case u.Available-reserve > wanted && offset > c.shortAt:
 		c.shortSince = time.Time{}
-		c.halvings = 0
-	case u.Available-(reserve>>c.halvings) >= wanted:
+		c.limit = maxReserve
+	case u.Available-min(reserve, c.limit) >= wanted:
 	case c.shortSince.IsZero():
 		c.shortSince = time.Now()
 	case time.Since(c.shortSince) >= reserveTime:
 		c.shortSince = time.Now()
-		c.halvings++
+		c.limit = min(reserve, c.limit, u.Available) / 2
 	}
-	reserve >>= c.halvings
+	if c.limit < minReserve {
+		return c.Copy.AppendSummarized(offset, data, summaries)
+	}
+	reserve = min(reserve, c.limit)
 	room := max(u.Available-reserve, 0)
 	fits := min(wanted, room)
 	c.allowed = min((room-fits)/8, measureBytes) // Queues, indexes and other brokers use the disk too.
