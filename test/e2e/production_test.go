@@ -180,22 +180,20 @@ func TestClusterOfTheReadme(t *testing.T) {
 	if i < 0 {
 		t.Fatalf("none of these commands starts a cluster: %q", commands)
 	}
-	addrs, dir := []string{address(freePort(t)), address(freePort(t)), address(freePort(t))}, t.TempDir()
-	here := strings.NewReplacer("mq1,mq2,mq3", strings.Join(addrs, ","), "0.0.0.0", "127.0.0.1", "cluster.key", filepath.Join(dir, "key"))
-	createKey, line, login := here.Replace(commands[i-1]), here.Replace(commands[i]), here.Replace(commands[i+1])
-	if out, err := shell(t, dir, nil, createKey); err != nil {
-		t.Fatal(err, out)
+	page := testmanual.Commands(readPage(t, "docs/start/production.md"))
+	for _, line := range commands[i-1 : i+2] {
+		if !slices.Contains(page, line) {
+			t.Fatalf("production.md lacks this command of the README: %s", line)
+		}
 	}
-	var servers []*process
-	for _, addr := range addrs {
-		servers = append(servers, startMachine(t, addr, []string{"GODDARD_DATA=" + t.TempDir()}, strings.Fields(line)[1:]))
-	}
-	awaitOutput(t, "started in", 3, servers)
+	p := startProduction(t, func(*production) string { return "" })
+	p.useIt()
+	p.want(true, "", "goddard topic create greetings")
 	clients := slices.DeleteFunc(commands[:i-1], func(line string) bool { return strings.HasPrefix(line, "goddard server") })
 	var out string
 	defer func() { t.Logf("the last output of the commands %q:\n%s", clients, out) }()
 	testrun.Eventually(t, "the cluster delivers a message", func() bool {
-		out, _ = shell(t, dir, nil, login+"\n"+strings.Join(clients, "\n"))
+		out, _ = shell(t, p.etc, nil, strings.Join(clients, "\n"))
 		return slices.Contains(strings.Split(out, "\n"), "hello") && !strings.Contains(out, "plain text")
 	})
 }
