@@ -5,7 +5,9 @@ package retention
 
 import (
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -64,4 +66,30 @@ func TestExpiryAndSizeLimitDoNotWaitForCompression(t *testing.T) {
 			t.Errorf("%d files are removed, want %d", got, files)
 		}
 	}
+}
+
+// A copy that finds compression behind must not go on because of a measurement from before its last append.
+func TestOlderMeasurementDoesNotReplaceANewerOne(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newFakeStore(t)
+		var stale atomic.Bool
+		s.options.Compress = func() bool {
+			if !stale.Swap(false) {
+				return true
+			}
+			time.Sleep(time.Second)
+			return false
+		}
+		s.otherBytes = 200
+		c := s.open(t)
+		stale.Store(true)
+		go c.MeasureDisks()
+		synctest.Wait()
+		c.MeasureDisks()
+		time.Sleep(2 * time.Second)
+		if !c.CompressionIsBehind() {
+			t.Error("the older measurement counts")
+		}
+	})
 }

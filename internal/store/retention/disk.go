@@ -29,6 +29,8 @@ type disks struct {
 	measureFault faultlog.Fault
 	// crowded is true if, after the last round, even an empty log would have left the disk nearly full.
 	crowded atomic.Bool
+	// measuring is held during MeasureDisks, so that an older result cannot replace a newer one.
+	measuring vsync.Mutex
 
 	mu          vsync.Mutex
 	full        bool // is true while messages are refused because a disk is full
@@ -50,6 +52,8 @@ func (c *Cleaner) DiskUsage() (log, queues *vfs.Usage) {
 // store does not switch back and forth while the usage stays near one of them.
 func (c *Cleaner) MeasureDisks() {
 	d := &c.disks
+	d.measuring.Lock()
+	defer d.measuring.Unlock()
 	var best *vfs.Usage
 	for _, dir := range c.o.LogDirs() {
 		u, err := c.usage(dir)

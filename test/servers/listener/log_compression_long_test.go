@@ -59,7 +59,9 @@ func TestCopyOfACompressedLogFitsAnEqualDisk(t *testing.T) {
 			m.Disk.SetCapacity(diskBytes)
 			m.Disk.Delay(func(op faultfs.Op) time.Duration {
 				if op.Kind == faultfs.OpSync && strings.HasSuffix(op.Path, ".copy") {
-					return 20 * time.Millisecond
+					// Writes take no time here. At the instant of a removal, they could hide the space of a whole file.
+					// This delay is no multiple of the copy's pauses, so the two do not meet.
+					return 20*time.Millisecond + time.Microsecond
 				}
 				return 0
 			})
