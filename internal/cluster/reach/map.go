@@ -57,15 +57,16 @@ func (m *Map) Update(now time.Time, servers []string) {
 		maps.DeleteFunc(m.peers, func(server string, _ *peer) bool { return !slices.Contains(servers, server) })
 	}
 	failing := map[Link]time.Time{}
-	m.broken = nil
+	var broken []Link
 	for _, link := range m.failingLinks(now) {
 		since := cmp.Or(m.failing[link], now)
 		failing[link] = since
 		if now.Sub(since) >= patience {
-			m.broken = append(m.broken, link)
+			broken = append(broken, link)
 		}
 	}
 	m.failing = failing
+	m.broken = broken
 	m.updateRecords(now)
 }
 
@@ -92,8 +93,7 @@ func (m *Map) failingLinks(now time.Time) (links []Link) {
 			// the fault is there, and the healthy server at this end must not lose its masters for it.
 			back := Link{to, from}
 			_, known := lists[to]
-			_, hasFailed := m.failing[back]
-			if !known && (hasFailed || !m.unsteady(now, to)) {
+			if !known && (!m.unsteady(now, to) || slices.Contains(m.broken, back)) {
 				links = append(links, back)
 			}
 		}

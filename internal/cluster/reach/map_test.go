@@ -163,6 +163,30 @@ func TestLossyServerDoesNotMakeAHealthyOneUnreached(t *testing.T) {
 	}
 }
 
+// A server that loses packets can be silent for a few seconds before it says that most of its links are late.
+func TestBriefSilenceOfALossyServerDoesNotMakeAHealthyOneUnreached(t *testing.T) {
+	t.Parallel()
+	m, now := New("a"), time.Unix(1000, 0)
+	// In each second, c answers in time (+), not at all (-), or says that most of its links are late (u).
+	for second, answer := range "+-+-+---uuuuuuuu" {
+		now = now.Add(time.Second)
+		m.Note("b", Probe{Began: now, Ended: now, Answered: true, Report: protocol.LinkReport{Probes: true}})
+		probe := Probe{Began: now, Ended: now, Answered: true}
+		probe.Report = protocol.LinkReport{Probes: answer == '+', Unsteady: answer == 'u'}
+		if answer == '-' {
+			probe = Probe{Began: now.Add(-lateAfter), Ended: now}
+		}
+		m.Note("c", probe)
+		m.Update(now, []string{"a", "b", "c"})
+		if m.Unreached("a") {
+			t.Fatalf("broken after %d s: %v", second, m.Broken())
+		}
+	}
+	if !m.Unreached("c") {
+		t.Errorf("broken: %v", m.Broken())
+	}
+}
+
 func TestFlappingLinkIsBrokenWithoutABreak(t *testing.T) {
 	t.Parallel()
 	c := newCluster("abc")
