@@ -21,9 +21,10 @@ const (
 	recurringAgeSeconds = 8
 )
 
-func (s stalls) recur() bool {
-	return s.count >= recurringStalls && s.millis >= recurringMillis && s.ageSeconds < recurringAgeSeconds
-}
+func (s stalls) recur() bool { return s.haveRecurred() && s.ageSeconds < recurringAgeSeconds }
+
+// haveRecurred is like recur, but the last stall can have any age within stallMemory.
+func (s stalls) haveRecurred() bool { return s.count >= recurringStalls && s.millis >= recurringMillis }
 
 // link is the way from the server of a master to the server of one of its followers.
 type link struct {
@@ -136,23 +137,28 @@ func likeliestCause(links []link, isBad func(link) bool) string {
 }
 
 // stallsAt describes the recurring stalls on the links of a server, and reports whether there are any. The value of the
-// symptom is the mean duration of a stall.
+// symptom is the mean duration of a stall. Lost packets stall each link at other moments, so a link that is quiet at
+// present still adds its peer.
 func stallsAt(server string, links []link) (s staller, recurs bool) {
 	s.Cause = SlowMaster
 	var peers []string
 	for _, l := range links {
-		if !l.touches(server) || !l.recur() {
+		if !l.touches(server) || !l.haveRecurred() {
 			continue
 		}
+		peers = append(peers, l.peerOf(server))
+		if !l.recur() {
+			continue
+		}
+		recurs = true
 		if l.to == server {
 			s.Cause = SlowFollower
 		}
 		s.Value = max(s.Value, l.millis/l.count)
-		peers = append(peers, l.peerOf(server))
 	}
 	slices.Sort(peers)
 	s.peers = strings.Join(slices.Compact(peers), ",")
-	return s, len(peers) > 0
+	return s, recurs
 }
 
 func anyLacksCPU(groups [][]Broker) bool {

@@ -199,6 +199,16 @@ func TestStallsHaveAGrowingProbation(t *testing.T) {
 	}
 }
 
+func TestLinkThatIsQuietAtPresentRemainsAPeer(t *testing.T) {
+	t.Parallel()
+	tr := stallTrial(3, []string{"123", "231"}, around("3", 5000, 0))
+	tr.Groups[0][0].Stalls = "2:0:0:0,3:10:5000:9"
+	tr.expect(t, 3*time.Second, "3 slow_follower")
+	if peers := tr.verdict["3"].Peers; peers != "1,2" {
+		t.Errorf("peers: %q", peers)
+	}
+}
+
 func TestRandomStallsNeverImpairAMajority(t *testing.T) {
 	t.Parallel()
 	rng := rand.New(rand.NewPCG(1, 2))
