@@ -245,9 +245,19 @@ func (f *Facts) hasMasterAtBrokenLink(group string) bool {
 // seconds, and never for a restart, so the finding has no grace.
 func (j *judgement) brokenLinks() {
 	for _, p := range j.brokenPairs() {
+		if j.causesStalls(p[0], p[1]) || j.causesStalls(p[1], p[0]) {
+			continue // The finding about the impaired server covers this link, whose other end is healthy.
+		}
 		j.add(LinkBroken, Warning, OfServer, p[0]+","+p[1], describeCluster,
 			protocol.Say("The servers %s and %s run, but do not reach each other. Check the network and the firewalls between them.", p[0], p[1]))
 	}
+}
+
+// causesStalls reports whether a server is impaired because its links to peer and to further servers stall at present.
+func (f *Facts) causesStalls(server, peer string) bool {
+	return slices.ContainsFunc(f.State.Impairments(), func(i protocol.Impairment) bool {
+		return i.Server == server && !i.Probation && len(i.Peers) > 1 && slices.Contains(i.Peers, peer)
+	})
 }
 
 // SlaveAddr returns the address of the broker behind a replication connection of a group. Without controllers the connection has no id, so

@@ -122,6 +122,31 @@ func TestEachReplicaThatDoesNotCopyIsAFinding(t *testing.T) {
 	}
 }
 
+func TestBrokenLinkOfAServerThatStallsNamesNoHealthyServer(t *testing.T) {
+	t.Parallel()
+	for situation, row := range map[string]struct {
+		protocol.Impairment
+		named bool
+	}{
+		"all its links stall":      {protocol.Impairment{Server: "mq2", Peers: []string{"mq1", "mq3"}}, false},
+		"those of the other end":   {protocol.Impairment{Server: "mq1", Peers: []string{"mq2", "mq3"}}, false},
+		"only this link stalls":    {protocol.Impairment{Server: "mq2", Peers: []string{"mq1"}}, true},
+		"only other links stall":   {protocol.Impairment{Server: "mq2", Peers: []string{"mq3", "mq4"}}, true},
+		"its links no longer do":   {protocol.Impairment{Server: "mq2", Peers: []string{"mq1", "mq3"}, Probation: true}, true},
+		"it has a different fault": {protocol.Impairment{Server: "mq2", Cause: "slow_disk"}, true},
+	} {
+		f := masterAndSlave()
+		addControllers(f).InSync = true
+		f.State.BrokenLinks = []protocol.BrokenLink{{From: "mq1", To: "mq2"}}
+		f.State.Impaired = []protocol.Impairment{row.Impairment}
+		list := Judge(f)
+		has := func(kind Kind) bool { return slices.ContainsFunc(list, func(f Finding) bool { return f.Kind == kind }) }
+		if !has(ServerImpaired) || has(LinkBroken) != row.named {
+			t.Errorf("%s: %+v", situation, list)
+		}
+	}
+}
+
 func TestBrokerBehindABrokenLinkIsNotDown(t *testing.T) {
 	t.Parallel()
 	silence := func(f *Facts, i int) {

@@ -73,7 +73,7 @@ func (c *busyCluster) state() *protocol.ClusterState {
 	return s
 }
 
-// wantNamed checks that a finding names all faulty servers, and that no other server is impaired.
+// wantNamed checks that a finding names all faulty servers, and that no finding blames another server.
 func (c *busyCluster) wantNamed(faulty []*server) {
 	list, _ := c.status("")
 	named := false
@@ -81,8 +81,10 @@ func (c *busyCluster) wantNamed(faulty []*server) {
 		if e.Kind != findings.ServerImpaired && e.Kind != findings.LinkBroken {
 			continue
 		}
-		if !slices.ContainsFunc(faulty, func(s *server) bool { return strings.HasPrefix(e.Subject, s.Host+":") }) {
-			c.t.Errorf("a healthy server is blamed: %+v", e)
+		for addr := range strings.SplitSeq(e.Subject, ",") {
+			if !slices.ContainsFunc(faulty, func(s *server) bool { return strings.HasPrefix(addr, s.Host+":") }) {
+				c.t.Errorf("a healthy server is blamed: %+v", e)
+			}
 		}
 		named = named || !slices.ContainsFunc(faulty, func(s *server) bool { return !strings.Contains(e.Cause, s.Host+":") })
 	}
