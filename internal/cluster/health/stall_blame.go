@@ -21,10 +21,9 @@ const (
 	recurringAgeSeconds = 8
 )
 
-func (s stalls) recur() bool { return s.haveRecurred() && s.ageSeconds < recurringAgeSeconds }
-
-// haveRecurred is like recur, but the last stall can have any age within stallMemory.
-func (s stalls) haveRecurred() bool { return s.count >= recurringStalls && s.millis >= recurringMillis }
+func (s stalls) recur() bool {
+	return s.count >= recurringStalls && s.millis >= recurringMillis && s.ageSeconds < recurringAgeSeconds
+}
 
 // link is the way from the server of a master to the server of one of its followers.
 type link struct {
@@ -63,8 +62,15 @@ func linksOf(groups [][]Broker) (links []link) {
 // staller is a server that is blamed for recurring stalls.
 type staller struct {
 	Symptom
-	// peers is the value for Record.Peers.
-	peers string
+	// peers lists the servers at the other end of the links that stall.
+	peers []string
+}
+
+// addPeersTo returns the value for Record.Peers that has the peers of s and those of an earlier value.
+func (s staller) addPeersTo(earlier string) string {
+	peers := slices.Concat(s.peers, strings.FieldsFunc(earlier, func(r rune) bool { return r == ',' }))
+	slices.Sort(peers)
+	return strings.Join(slices.Compact(peers), ",")
 }
 
 // stallers returns the servers to blame for recurring stalls.
@@ -137,28 +143,20 @@ func likeliestCause(links []link, isBad func(link) bool) string {
 }
 
 // stallsAt describes the recurring stalls on the links of a server, and reports whether there are any. The value of the
-// symptom is the mean duration of a stall. Lost packets stall each link at other moments, so a link that is quiet at
-// present still adds its peer.
+// symptom is the mean duration of a stall.
 func stallsAt(server string, links []link) (s staller, recurs bool) {
 	s.Cause = SlowMaster
-	var peers []string
 	for _, l := range links {
-		if !l.touches(server) || !l.haveRecurred() {
+		if !l.touches(server) || !l.recur() {
 			continue
 		}
-		peers = append(peers, l.peerOf(server))
-		if !l.recur() {
-			continue
-		}
-		recurs = true
 		if l.to == server {
 			s.Cause = SlowFollower
 		}
 		s.Value = max(s.Value, l.millis/l.count)
+		s.peers = append(s.peers, l.peerOf(server))
 	}
-	slices.Sort(peers)
-	s.peers = strings.Join(slices.Compact(peers), ",")
-	return s, recurs
+	return s, len(s.peers) > 0
 }
 
 func anyLacksCPU(groups [][]Broker) bool {

@@ -199,14 +199,24 @@ func TestStallsHaveAGrowingProbation(t *testing.T) {
 	}
 }
 
-func TestLinkThatIsQuietAtPresentRemainsAPeer(t *testing.T) {
+func TestPeersStayListedWhileTheStallsLast(t *testing.T) {
 	t.Parallel()
-	tr := stallTrial(3, []string{"123", "231"}, around("3", 5000, 0))
-	tr.Groups[0][0].Stalls = "2:0:0:0,3:10:5000:9"
-	tr.expect(t, 3*time.Second, "3 slow_follower")
-	if peers := tr.verdict["3"].Peers; peers != "1,2" {
-		t.Errorf("peers: %q", peers)
+	tr := stallTrial(3, []string{"123", "213"}, around("3", 5000, 0))
+	wantPeers := func(want string) {
+		t.Helper()
+		tr.expect(t, 3*time.Second, "3 slow_follower")
+		if got := tr.verdict["3"].Peers; got != want {
+			t.Errorf("peers: %q, want %q", got, want)
+		}
 	}
+	wantPeers("1,2")
+	tr.Groups[0][0].Stalls = "" // The master has moved.
+	wantPeers("1,2")
+	stalls := tr.Groups[1][0].Stalls
+	tr.Groups[1][0].Stalls = ""
+	wantPeers("1,2")
+	tr.Groups[1][0].Stalls = stalls // This is a new fault.
+	wantPeers("2")
 }
 
 func TestRandomStallsNeverImpairAMajority(t *testing.T) {

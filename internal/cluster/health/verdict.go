@@ -51,7 +51,8 @@ type Record struct {
 	// Acute is true if the server still has Symptom.
 	Acute bool
 	// Peers lists the servers at the other end of the links that stall, separated by commas. It is empty unless Symptom
-	// stands for recurring stalls.
+	// stands for recurring stalls. A peer stays listed while the symptom lasts, because a link is measured only while one
+	// of its ends has a master.
 	Peers string
 	// SlowLinksSince is set only for Cluster.Self, while its own links are all slow. The others then seem slow to it, so it
 	// blames none of them. It is also a bad master.
@@ -102,9 +103,11 @@ func Judge(previous Verdict, now time.Time, c Cluster) Verdict {
 		}
 		r := previous[server].observe(now, symptom, reports)
 		if r.Acute {
-			r.Peers = ""
+			if !previous[server].Acute || r.Symptom != stalls.Symptom {
+				r.Peers = ""
+			}
 			if r.Symptom == stalls.Symptom {
-				r.Peers = stalls.peers
+				r.Peers = stalls.addPeersTo(r.Peers)
 			}
 		}
 		r.SlowLinksSince = time.Time{}
