@@ -130,7 +130,7 @@ func (lg *linkGuard) updateLocked(now time.Time) {
 	for _, n := range lg.view.state.Nodes {
 		servers = append(servers, nodeName(n.ID))
 	}
-	lg.view.live.reach.Update(now, servers)
+	lg.view.live.reach.Update(now, servers, lg.view.live.verdict.StallingSeveral())
 	lg.reportLocked()
 }
 

@@ -30,7 +30,7 @@ func (e *election) probeFor(d time.Duration, unreached string, priorities ...int
 			}
 			e.reach.Note(server, reach.Probe{Began: e.now, Ended: e.now, Answered: true, Report: report})
 		}
-		e.reach.Update(e.now, servers)
+		e.reach.Update(e.now, servers, nil)
 		if next := e.Spread(e.now, []*Group{e.g}); next != nil {
 			e.g.Master = next.To
 			e.g.Epoch++

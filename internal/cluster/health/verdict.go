@@ -6,6 +6,7 @@ package health
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -41,6 +42,16 @@ func (c Cluster) minority() int { return max(len(c.Servers)-1, 0) / 2 }
 
 // Verdict maps servers to their health. A server without an entry is healthy. A Verdict must not be modified.
 type Verdict map[string]Record
+
+// StallingSeveral returns the servers that are impaired because their links to several others stall.
+func (v Verdict) StallingSeveral() (servers []string) {
+	for server, r := range v {
+		if r.Impaired && strings.Contains(r.Peers, ",") {
+			servers = append(servers, server)
+		}
+	}
+	return servers
+}
 
 // Record is the health of one server.
 type Record struct {

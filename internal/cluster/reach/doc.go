@@ -12,7 +12,8 @@
 //   - A server reaches another one if that one has answered recently, and their link does not stall again and again.
 //   - A server runs if any other server reaches it. A server that nobody reaches is down, or as good as down.
 //   - A link is broken if a running server has not reached another running server for several seconds.
-//   - A server is unreached while a broken link leads to it. Afterwards, it is on probation for some time.
+//   - A server is unreached while a broken link leads to it, unless the link starts at a server that is known to be
+//     faulty. Afterwards, it is on probation for some time.
 //
 // On overloaded machines, answers are late at random. So a server judges its links only while most of them work well.
 //

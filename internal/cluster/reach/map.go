@@ -50,8 +50,8 @@ func New(self string) *Map {
 }
 
 // Update decides which links are broken. servers lists all servers of the cluster, and must not be modified afterwards.
-// Update must be called a few times a second.
-func (m *Map) Update(now time.Time, servers []string) {
+// faulty lists the servers that are known to cause faults of several links. Update must be called a few times a second.
+func (m *Map) Update(now time.Time, servers, faulty []string) {
 	if !slices.Equal(servers, m.servers) {
 		m.servers = servers
 		maps.DeleteFunc(m.peers, func(server string, _ *peer) bool { return !slices.Contains(servers, server) })
@@ -67,7 +67,7 @@ func (m *Map) Update(now time.Time, servers []string) {
 	}
 	m.failing = failing
 	m.broken = broken
-	m.updateRecords(now)
+	m.updateRecords(now, faulty)
 }
 
 // failingLinks returns the links between running servers that do not work at present.
@@ -119,11 +119,14 @@ func (m *Map) lists(now time.Time) map[string][]string {
 	return lists
 }
 
-// updateRecords notes which servers are unreached, and lengthens the probation of each one that was not.
-func (m *Map) updateRecords(now time.Time) {
+// updateRecords notes which servers are unreached, and lengthens the probation of each one that was not. A healthy
+// server must not lose its masters because a faulty one fails to reach it.
+func (m *Map) updateRecords(now time.Time, faulty []string) {
 	unreached := map[string]bool{}
 	for _, link := range m.broken {
-		unreached[link.To] = true
+		if !slices.Contains(faulty, link.From) {
+			unreached[link.To] = true
+		}
 	}
 	for server := range unreached {
 		r := m.records[server]
@@ -145,7 +148,7 @@ func (m *Map) updateRecords(now time.Time) {
 // Broken returns the broken links, in no particular order. The caller must not modify the result.
 func (m *Map) Broken() []Link { return m.broken }
 
-// Unreached reports whether a broken link leads to a server.
+// Unreached reports whether a broken link leads to a server from one that is not faulty.
 func (m *Map) Unreached(server string) bool { return m.records[server].unreached }
 
 // OnProbation reports whether a broken link leads to a server, or has done so recently. The more often that has

@@ -20,7 +20,8 @@ type cluster struct {
 	now     time.Time
 	lost    func(from, to string) bool // It reports whether a probe gets no answer.
 	old     string                     // The server whose release sends no report.
-	seen    map[Link]bool              // The links that were ever broken for any server.
+	faulty  []string
+	seen    map[Link]bool // The links that were ever broken for any server.
 }
 
 func newCluster(names string) *cluster {
@@ -54,7 +55,7 @@ func (c *cluster) run(d time.Duration) {
 			if c.now.Nanosecond()/int(step) == i%4 {
 				c.probeFrom(from)
 			}
-			c.maps[from].Update(c.now, c.servers)
+			c.maps[from].Update(c.now, c.servers, c.faulty)
 			for _, link := range c.maps[from].Broken() {
 				c.seen[link] = true
 			}
@@ -177,7 +178,7 @@ func TestBriefSilenceOfALossyServerDoesNotMakeAHealthyOneUnreached(t *testing.T)
 			probe = Probe{Began: now.Add(-lateAfter), Ended: now}
 		}
 		m.Note("c", probe)
-		m.Update(now, []string{"a", "b", "c"})
+		m.Update(now, []string{"a", "b", "c"}, nil)
 		if m.Unreached("a") {
 			t.Fatalf("broken after %d s: %v", second, m.Broken())
 		}
@@ -268,5 +269,17 @@ func TestOnlyARecentAnswerShowsThatAnotherServerServes(t *testing.T) {
 	m.Note("c", Probe{Began: now, Ended: now, Answered: true, Report: protocol.LinkReport{ServesAll: true}})
 	if !m.AnotherServesAll(now) || m.AnotherServesAll(now.Add(silence+time.Millisecond)) {
 		t.Error("the answer must count, but only for a short time")
+	}
+}
+
+func TestFaultyServerMakesNoOtherUnreached(t *testing.T) {
+	t.Parallel()
+	c := newCluster("abc")
+	c.faulty = []string{"a"}
+	c.lost = between("a", "b")
+	c.run(20 * time.Second)
+	m := c.maps["c"]
+	if got := c.brokenAt("c"); got != "ab ba" || !m.Unreached("a") || m.Unreached("b") || m.OnProbation(c.now, "b") {
+		t.Errorf("the broken links are %q, and the records %+v", got, m.records)
 	}
 }
