@@ -120,6 +120,11 @@ func (r brokerRequests) consumeDirectly(x *remoting.Exchange) error {
 	if err := cmp.Or(err, decodeErr); err != nil {
 		return err
 	}
+	switch c.kind {
+	case pb.ClientType_SIMPLE_CONSUMER, pb.ClientType_LITE_SIMPLE_CONSUMER, pb.ClientType_PULL_CONSUMER:
+		return protocol.Errorf(protocol.SystemError,
+			"the member is a simple or pull consumer, which fetches its messages itself and cannot be asked to consume one: see its own log")
+	}
 	began := time.Now()
 	done := answerer(x.ReplyTo(), func(answer *pb.TelemetryCommand) any {
 		result, ok := consumeResults[answer.GetStatus().GetCode()]

@@ -8,6 +8,7 @@ package proxy_test
 import (
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
@@ -103,6 +104,21 @@ func TestToolsReachAConsumer(t *testing.T) {
 	resp = r.ask(r.Broker, protocol.ConsumeMessageDirectly, member, nil)
 	if err := javajson.Unmarshal(resp.Body, &result); err != nil || result.ConsumeResult != protocol.ConsumedOK {
 		t.Errorf("consume directly: %s %+v %v", resp.Remark, result, err)
+	}
+}
+
+func TestSimpleConsumerIsNotAskedToConsume(t *testing.T) {
+	t.Parallel()
+	r := start(t, options{})
+	r.topic("T", 1, "")
+	sent := r.ask(r.Broker, protocol.SendMessageV2, &protocol.SendRequest{ProducerGroup: []byte("P"), Topic: []byte("T"), DefaultTopic: []byte("T")}, []byte("m"))
+	c, settings := r.connect(), consumerOf("G", "T")
+	settings.ClientType = pb.ClientType_SIMPLE_CONSUMER.Enum()
+	c.settings(settings)
+	r.awaitMembers(c)
+	member := protocol.ConsumerClientHeader{ConsumerGroup: "G", ClientID: c.id, Topic: "T", MsgID: sent.Fields.Text("msgId")}
+	if resp := r.ask(r.Broker, protocol.ConsumeMessageDirectly, member, nil); resp.Code != protocol.SystemError || !strings.Contains(resp.Remark, "see its own log") {
+		t.Errorf("code %d: %s", resp.Code, resp.Remark)
 	}
 }
 
