@@ -41,9 +41,12 @@ func parseHours(text string) (int64, error) {
 
 // exactSize returns a number of bytes with the largest unit that divides it.
 func exactSize(n int64) string {
-	for i, name := range []string{"TiB", "GiB", "MiB", "KiB"} {
-		if factor := int64(1) << (40 - 10*i); n%factor == 0 && n > 0 {
-			return strconv.FormatInt(n/factor, 10) + name
+	for _, u := range []struct {
+		name   string
+		factor int64
+	}{{"TiB", 1 << 40}, {"TB", 1e12}, {"GiB", 1 << 30}, {"GB", 1e9}, {"MiB", 1 << 20}, {"MB", 1e6}, {"KiB", 1 << 10}} {
+		if n%u.factor == 0 && n > 0 {
+			return strconv.FormatInt(n/u.factor, 10) + u.name
 		}
 	}
 	return strconv.FormatInt(n, 10)

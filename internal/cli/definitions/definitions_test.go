@@ -190,3 +190,12 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestSizesKeepTheirUnit(t *testing.T) {
+	t.Parallel()
+	for _, text := range []string{"100GB", "100GiB", "2TB", "1500MB", "1000MiB", "1000KiB", "1023"} {
+		if n, err := size.parse(text); err != nil || size.format(n) != text {
+			t.Errorf("%s is written as %s: %v", text, size.format(n), err)
+		}
+	}
+}

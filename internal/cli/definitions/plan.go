@@ -4,6 +4,7 @@
 package definitions
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/routing/topicplace"
+	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -125,7 +127,7 @@ func (p *Plan) planSetting(faults *Faults, d *clusteradmin.Defined, s setting) {
 }
 
 // similar returns a question with the known key that is nearly the same as key, or "".
-func similar(key string, known map[string]string) string {
+func similar[V any](key string, known map[string]V) string {
 	for _, other := range slices.Sorted(maps.Keys(known)) {
 		if len(key) < 100 && config.Distance(strings.ToLower(key), strings.ToLower(other)) <= 2 {
 			return ": did you mean " + other + "?"
@@ -181,7 +183,16 @@ func (p *Plan) Line(kind, name string) int {
 // Refused returns the faults that brokers have found, with their lines.
 func (p *Plan) Refused(e *clusteradmin.RefusedError) (faults Faults) {
 	for _, f := range e.Faults {
-		faults.add(p.Line(f.Kind, f.Name), "%s %s: %s", f.Kind, f.Name, f.Reason)
+		faults.add(p.Line(f.Kind, f.Name), "%s %s: %s%s", f.Kind, f.Name, f.Reason, similarAttribute(f.Reason))
 	}
 	return faults
+}
+
+// similarAttribute returns a question with the group attribute that is nearly the one that a broker does not know, or "".
+func similarAttribute(reason string) string {
+	key := protocol.UnsupportedKey(errors.New(reason))
+	if _, known := attr.Group[key]; known || key == "" {
+		return ""
+	}
+	return similar(key, attr.Group)
 }

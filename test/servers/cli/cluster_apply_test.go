@@ -27,6 +27,7 @@ func TestApplyRefusesWithTheReason(t *testing.T) {
 		"topics: [{name: fresh, queues: 1, attributes: {reserve.time: 1}}]":                                   "",
 		"topics: [{name: t, queues: 1, attributes: {reserve.tim: 720}}]":                                      `unknown attribute "reserve.tim": want cleanup.policy, `,
 		"topics: [{name: plain, queues: 1, attributes: {message.type: fifo}}]":                                "attribute message.type: value is not in set",
+		"groups: [{name: g, attributes: {member.prefech: 1}}]":                                                "unsupported key: member.prefech: did you mean member.prefetch?",
 		"settings: {fileReservedTime: -5}":                                                                    "line 1: setting fileReservedTime: ",
 		"settings: {listenPort: 1}":                                                                           "line 1: setting listenPort: no request may change",
 	} {
