@@ -38,7 +38,11 @@ func newTopicList() *cobra.Command {
 			if err != nil {
 				return f.Explain(err)
 			}
-			topics = accessadmin.TopicsIn(cmd.Context(), a, f.Target, command.NamespaceOf(cmd), topics)
+			namespace := command.NamespaceOf(cmd)
+			topics = accessadmin.TopicsIn(cmd.Context(), a, f.Target, namespace, topics)
+			if len(topics) == 0 && namespace != "" {
+				render.ReportNone(cmd, f.Output.Value, "topics of the namespace "+namespace)
+			}
 			return f.Explain(printTopics(cmd, a, &f, topics, long))
 		},
 	}

@@ -48,6 +48,7 @@ func TestUserConfinedToANamespace(t *testing.T) {
 			t.Errorf("%s --namespace test: %q", words, text)
 		}
 	}
+	g.expect(g.admin, "topic list --namespace tset", true, "no topics of the namespace tset found")
 	g.expect(g.admin, "topic list --namespace a%b", false, "--namespace")
 
 	// A context selects the namespace, and an empty flag overrides it.
