@@ -18,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/broker/consume"
 	"github.com/goddard-mq/goddard/internal/broker/consume/longpoll"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -181,7 +182,10 @@ func TestCheckClientConfigWithSQL(t *testing.T) {
 }
 
 func TestHeldPullsBySQL(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testHeldPullsBySQL)
+}
+
+func testHeldPullsBySQL(t *testing.T) {
 	type row struct {
 		situation  string
 		sent, want string
@@ -225,7 +229,10 @@ func costly(expression string) string {
 
 // Messages that do not match the expression do not end the hold. The answer is relative to the requested offset.
 func TestHeldPullsPassOverMessages(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testHeldPullsPassOverMessages)
+}
+
+func testHeldPullsPassOverMessages(t *testing.T) {
 	r := start(t, filtering)
 	for _, expression := range []string{"a = 6", costly("a = 6")} {
 		r.nowHeld(0)
