@@ -33,12 +33,15 @@ func startJVM(t *testing.T, generation string, args ...string) *jvm {
 	return launchJVM(t, rig.JavaClient(t, generation, args...))
 }
 
+// patientJava has the options with which a Java client waits long for its first request.
+var patientJava = []string{"-Dinterop.apiTimeout=20000", "-Dcom.rocketmq.remoting.client.connect.timeout=20000"}
+
 // launchJVM starts a java command, and kills it when the test ends.
 func launchJVM(t *testing.T, cmd *exec.Cmd) *jvm {
 	t.Helper()
 	j := &jvm{cmd: cmd}
 	// Unlike a peer, this JVM is not started again if its first request, during which it loads classes, is slow.
-	j.cmd.Args = slices.Insert(j.cmd.Args, 1, "-Dinterop.apiTimeout=20000", "-Dcom.rocketmq.remoting.client.connect.timeout=20000")
+	j.cmd.Args = slices.Insert(j.cmd.Args, 1, patientJava...)
 	j.cmd.Stderr = &j.stderr
 	var err error
 	if j.in, err = j.cmd.StdinPipe(); err != nil {

@@ -97,7 +97,8 @@ func (p *peer) start() (io.Reader, error) {
 }
 
 // maxStarts limits how often a peer is started again if its client does not get ready. Clients exit if their first
-// request is not answered within 3 s, which happens when ten JVMs start on two cores.
+// request is not answered within 3 s, which happens when ten JVMs start on two cores. From its second start on,
+// a Java client waits longer, because the machine may stay that busy.
 const maxStarts = 5
 
 // listen records the output of the peer until it exits.
@@ -132,7 +133,7 @@ func (p *peer) restart(err error, mayRestart bool) (out io.Reader) {
 		return nil
 	}
 	if mayRestart {
-		env := p.cmd.Env
+		env := append(p.cmd.Environ(), "JDK_JAVA_OPTIONS="+os.Getenv("JDK_JAVA_OPTIONS")+" "+strings.Join(patientJava, " "))
 		p.cmd = exec.Command(p.cmd.Args[0], p.cmd.Args[1:]...)
 		p.cmd.Env = env
 		if out, err = p.start(); err == nil {

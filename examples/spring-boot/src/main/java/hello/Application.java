@@ -6,10 +6,12 @@ package hello;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.apache.rocketmq.client.consumer.DefaultMQPushConsumer;
 import org.apache.rocketmq.client.producer.SendResult;
 import org.apache.rocketmq.common.message.MessageExt;
 import org.apache.rocketmq.spring.annotation.RocketMQMessageListener;
 import org.apache.rocketmq.spring.core.RocketMQListener;
+import org.apache.rocketmq.spring.core.RocketMQPushConsumerLifecycleListener;
 import org.apache.rocketmq.spring.core.RocketMQTemplate;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
@@ -25,8 +27,13 @@ public class Application {
       selectorExpression = "spring",
       consumerGroup = "hello-spring",
       tlsEnable = "${tls.enable:false}")
-  public static class OrderListener implements RocketMQListener<MessageExt> {
+  public static class OrderListener implements RocketMQListener<MessageExt>, RocketMQPushConsumerLifecycleListener {
     final CompletableFuture<MessageExt> first = new CompletableFuture<>();
+
+    @Override
+    public void prepareStart(DefaultMQPushConsumer consumer) {
+      consumer.setMqClientApiTimeout(30_000); // the first request loads many classes, which takes long on a busy machine
+    }
 
     @Override
     public void onMessage(MessageExt message) {
