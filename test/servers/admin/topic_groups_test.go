@@ -112,6 +112,7 @@ func TestTopicsOfSixGroups(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		s := startRacked(t, 6)
 		time.Sleep(time.Minute) // The masters move to their preferred servers.
+		s.checkFirstUse()
 		s.checkCreation()
 		s.checkExpansion()
 		s.checkReports()
@@ -120,6 +121,35 @@ func TestTopicsOfSixGroups(t *testing.T) {
 		s.checkConsole()
 		s.checkReplies()
 	})
+}
+
+// checkFirstUse checks that topics which a producer begins to use at the same time get groups of their own. It needs
+// groups with equal loads, because the topics would otherwise all get those with the lowest. It leaves the loads equal.
+func (s *rackedSite) checkFirstUse() {
+	p, err := client.NewProducer(s.options(), client.SendRetries(0))
+	s.must(err)
+	defer func() { _ = p.Close() }()
+	topics := []string{"one", "two", "three", "four", "five", "six"}
+	errs := make([]error, len(topics))
+	var sending sync.WaitGroup
+	for i, topic := range topics {
+		sending.Go(func() {
+			for n := 0; n < 24 && errs[i] == nil; n++ {
+				_, errs[i] = p.Send(s.t.Context(), &client.Message{Topic: topic, Body: []byte("x")})
+			}
+		})
+	}
+	sending.Wait()
+	s.must(errors.Join(errs...))
+	time.Sleep(time.Second)
+	used := map[string]int32{}
+	for _, topic := range topics {
+		maps.Copy(used, s.wantGroups(topic, 3))
+	}
+	if len(used) <= 3 {
+		s.t.Errorf("all topics are on %v", used)
+	}
+	s.run("topic delete --yes "+strings.Join(topics, " "), "")
 }
 
 func (s *rackedSite) checkCreation() {
@@ -228,28 +258,6 @@ func (s *rackedSite) checkPrograms() {
 	}
 	time.Sleep(time.Second)
 	s.wantGroups("used", 3)
-
-	// Topics that a producer begins to use at the same time get groups of their own.
-	topics := []string{"one", "two", "three", "four", "five", "six"}
-	errs := make([]error, len(topics))
-	var sending sync.WaitGroup
-	for i, topic := range topics {
-		sending.Go(func() {
-			for n := 0; n < 24 && errs[i] == nil; n++ {
-				_, errs[i] = p.Send(ctx, &client.Message{Topic: topic, Body: []byte("x")})
-			}
-		})
-	}
-	sending.Wait()
-	s.must(errors.Join(errs...))
-	time.Sleep(time.Second)
-	used := map[string]int32{}
-	for _, topic := range topics {
-		maps.Copy(used, s.wantGroups(topic, 3))
-	}
-	if len(used) <= 3 {
-		s.t.Errorf("all topics are on %v", used)
-	}
 
 	s.run("topic create single halfway --groups 1 --queues 4", "")
 	s.run("produce single x", "")
