@@ -163,10 +163,10 @@ func (v *conversion) rest() error {
 	if after < 0 && !v.unpack {
 		return errSettings
 	}
-	pause := v.pacer.pause()
-	hurry := (!v.unpack && v.o.Cleaner.ShortOfSpace()) || v.o.Turns.Awaited(v.device)
-	if pause > 0 && !hurry {
-		sleep.For(v.ctx, pause)
-	}
+	v.pacer.rest(v.ctx, v.urgent)
 	return v.ctx.Err()
+}
+
+func (v *conversion) urgent() bool {
+	return (!v.unpack && v.o.Cleaner.ShortOfSpace()) || v.o.Turns.Awaited(v.device)
 }

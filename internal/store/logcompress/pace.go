@@ -4,10 +4,12 @@
 package logcompress
 
 import (
+	"context"
 	"runtime"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/budget/cputime"
+	"github.com/goddard-mq/goddard/internal/sleep"
 )
 
 const (
@@ -32,21 +34,24 @@ func (p *pacer) begin() {
 	p.cpu, _ = cputime.Process()
 }
 
-// pause is called between two steps, and returns how long the caller must sleep.
-func (p *pacer) pause() time.Duration {
+// rest is called between two steps, and makes the pause that is due. The pause ends when the work becomes urgent, because
+// a copy of a log can fill a disk meanwhile.
+func (p *pacer) rest(ctx context.Context, urgent func() bool) {
 	worked := time.Since(p.resumed)
 	if worked < workSlice {
-		return 0
+		return
 	}
 	last := *p
 	p.begin()
 	others := float64(p.cpu-last.cpu-worked) / float64(p.measured.Sub(last.measured))
-	pause := pauseAfter(worked, others, runtime.GOMAXPROCS(0))
-	p.resumed = p.resumed.Add(pause)
-	return pause
+	end := p.measured.Add(pauseAfter(worked, others, runtime.GOMAXPROCS(0)))
+	for ctx.Err() == nil && time.Until(end) > 0 && !urgent() {
+		sleep.For(ctx, min(time.Until(end), copyPause))
+	}
+	p.resumed = time.Now()
 }
 
-// maxPause keeps a slow step from delaying the reaction to a disk that fills.
+// maxPause keeps a step that has waited for the disk from stopping the work for long.
 const maxPause = time.Second
 
 // pauseAfter returns the pause after some time of work, while the rest of the process keeps a number of cores busy.

@@ -5,6 +5,7 @@ package logcompress
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -27,5 +28,22 @@ func TestPauseLeavesTheProcessorToOthers(t *testing.T) {
 		if got := pauseAfter(row.worked, row.busy, row.cores); got != row.want {
 			t.Errorf("%s: the pause is %v, want %v", situation, got, row.want)
 		}
+	}
+}
+
+func TestPauseEndsWhenTheWorkBecomesUrgent(t *testing.T) {
+	t.Parallel()
+	for urgentAfter, want := range map[time.Duration]time.Duration{0: 0, 4 * copyPause: 4 * copyPause, time.Hour: maxPause} {
+		synctest.Test(t, func(t *testing.T) {
+			var p pacer
+			p.begin()
+			p.cpu -= time.Hour // The rest of the process is busy.
+			time.Sleep(time.Second)
+			began := time.Now()
+			p.rest(t.Context(), func() bool { return time.Since(began) >= urgentAfter })
+			if got := time.Since(began); got != want {
+				t.Errorf("urgent after %v: the pause takes %v, want %v", urgentAfter, got, want)
+			}
+		})
 	}
 }
