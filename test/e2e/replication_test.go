@@ -6,18 +6,18 @@
 package e2e
 
 import (
-	"bytes"
-	"os"
+	"reflect"
 	"strings"
 	"testing"
 
 	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Master and slave are killed in turn. Acknowledged messages are on both, consumers continue at the slave while the master is down, and
-// in the end the log files are the same.
+// in the end the logs are the same.
 func TestMasterAndSlaveAreKilled(t *testing.T) {
 	t.Parallel()
 	ns := start(t, setup{command: "nameserver"})
@@ -70,16 +70,16 @@ func TestMasterAndSlaveAreKilled(t *testing.T) {
 	want = append(want, send("c", 100)...)
 	master.stop()
 	slave.stop()
-	for _, start := range numberedFiles(t, master.logDir()) {
-		a, err := os.ReadFile(master.logFile(start))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if b, err := os.ReadFile(slave.logFile(start)); err != nil || !bytes.Equal(a, b) {
-			t.Errorf("log file %d differs: %v", start, err)
-		}
+	records, copies := master.logRecords(), slave.logRecords()
+	if len(copies) < len(want) || len(copies) > len(records) {
+		t.Fatalf("the slave has %d records and the master %d, for %d messages", len(copies), len(records), len(want))
 	}
-	if n := len(slave.logRecords()); n < len(want) {
-		t.Errorf("the slave has %d messages, want at least %d", n, len(want))
+	for i, r := range records {
+		switch {
+		case i < len(copies) && !reflect.DeepEqual(r, copies[i]):
+			t.Errorf("the record at %d differs", r.PhysicalOffset)
+		case i >= len(copies) && !store.IsState(&r): // A master that stops can record its state after the last copy.
+			t.Errorf("the slave lacks the message at %d", r.PhysicalOffset)
+		}
 	}
 }
