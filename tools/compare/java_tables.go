@@ -31,7 +31,7 @@ var (
 	calls           = []workload{{"gRPC send", grpcSend}, {"gRPC receive and ack", grpcReceive}}
 )
 
-// contests holds the tables of docs/reference/performance.md. Bodies have 1 KiB, unless a load says otherwise.
+// contests holds the tables. docs/reference/performance.md shows most of them. Bodies have 1 KiB, unless a load says otherwise.
 var contests = []contest{
 	{
 		table: "client", warmUp: 90 * time.Second,
