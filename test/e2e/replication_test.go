@@ -6,7 +6,9 @@
 package e2e
 
 import (
-	"reflect"
+	"bytes"
+	"math"
+	"os"
 	"strings"
 	"testing"
 
@@ -17,7 +19,7 @@ import (
 )
 
 // Master and slave are killed in turn. Acknowledged messages are on both, consumers continue at the slave while the master is down, and
-// in the end the logs are the same.
+// in the end the log files are the same.
 func TestMasterAndSlaveAreKilled(t *testing.T) {
 	t.Parallel()
 	ns := start(t, setup{command: "nameserver"})
@@ -74,12 +76,28 @@ func TestMasterAndSlaveAreKilled(t *testing.T) {
 	if len(copies) < len(want) || len(copies) > len(records) {
 		t.Fatalf("the slave has %d records and the master %d, for %d messages", len(copies), len(records), len(want))
 	}
-	for i, r := range records {
-		switch {
-		case i < len(copies) && !reflect.DeepEqual(r, copies[i]):
-			t.Errorf("the record at %d differs", r.PhysicalOffset)
-		case i >= len(copies) && !store.IsState(&r): // A master that stops can record its state after the last copy.
+	// A master that stops can record its state after the last copy.
+	for _, r := range records[len(copies):] {
+		if !store.IsState(&r) {
 			t.Errorf("the slave lacks the message at %d", r.PhysicalOffset)
+		}
+	}
+	end := int64(math.MaxInt64)
+	if len(copies) < len(records) {
+		last := copies[len(copies)-1]
+		end = last.PhysicalOffset + int64(last.Size)
+	}
+	for _, start := range numberedFiles(t, master.logDir()) {
+		if start >= end {
+			break
+		}
+		a, err := os.ReadFile(master.logFile(start))
+		if err != nil {
+			t.Fatal(err)
+		}
+		n := min(int64(len(a)), end-start)
+		if b, err := os.ReadFile(slave.logFile(start)); err != nil || len(b) != len(a) || !bytes.Equal(a[:n], b[:n]) {
+			t.Errorf("log file %d differs: %v", start, err)
 		}
 	}
 }
