@@ -61,6 +61,7 @@ func TestCostOfDefinitions(t *testing.T) {
 
 // defineMany creates a number of topics, and as many groups.
 func (w *world) defineMany(count int) {
+	w.sleep(10 * time.Second) // A new cluster first spreads its masters, which would interrupt the work for the new topics.
 	masters, err := w.admin().Masters(w.ctx, everywhere)
 	w.must(err)
 	var old clusteradmin.Defined
@@ -74,7 +75,8 @@ func (w *world) defineMany(count int) {
 		all.Groups = append(all.Groups, protocol.GroupDefinition{Config: protocol.NewSubscriptionGroupConfig(name), Brokers: old.Brokers})
 	}
 	w.must(clusteradmin.ApplyDefinitions(w.ctx, w.admin(), everywhere, &old, &all, false))
-	w.sleep(12 * time.Second) // until the files are written
+	// Each master asks the others who reads a new topic, which takes 20 s for 10,000. Then the files are written.
+	w.sleep(32 * time.Second)
 }
 
 // costOfDefinitions returns the average cost of each operation, with the second that follows it.
