@@ -16,6 +16,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -268,8 +269,27 @@ func newOracle(t *testing.T, set []string) *oracle {
 		t.Fatal(err)
 	}
 	o := &oracle{script: filepath.Join(root, "test", "oracle", "oracle"), dir: t.TempDir(), set: set}
-	t.Cleanup(func() { _ = o.run("kill", o.dir) }) // also if only one of the servers starts
+	t.Cleanup(func() {
+		_ = o.run("kill", o.dir) // also if only one of the servers starts
+		if t.Failed() {
+			o.logProblems(t)
+		}
+	})
 	return o
+}
+
+// javaProblem matches a warning or an error in Java's log, with the exception that follows it.
+var javaProblem = regexp.MustCompile(`(?m)^\S+ \S+ (WARN|ERROR) .*\n([a-z].*\n)?`)
+
+// logProblems prints the broker's last warnings and errors, because its directory is deleted with the test.
+func (o *oracle) logProblems(t *testing.T) {
+	t.Helper()
+	for _, name := range []string{"logs/rocketmqlogs/broker.log", "broker.out"} { // of RocketMQ 5, and of 4
+		text, _ := os.ReadFile(filepath.Join(o.dir, name)) // The broker may not have started.
+		if found := javaProblem.FindAll(text, -1); len(found) > 0 {
+			t.Logf("Java's broker in %s:\n%s", o.dir, bytes.Join(found[max(len(found)-20, 0):], nil))
+		}
+	}
 }
 
 // StartJava starts the Java server and stops it when the test ends.
